@@ -43,6 +43,8 @@ pub(crate) fn store_dir(signal: Signal) -> &'static str {
 
 /// The directory that holds the positions of forwarding destinations.
 const FORWARD_DIR: &str = "forward";
+/// The cache of findings takes at most this share of the memory budget.
+const FINDINGS_SHARE_OF_BUDGET: u64 = 32;
 /// Searches keep at most this share of the memory budget for themselves.
 const QUERY_SHARE_OF_BUDGET: u64 = 4;
 
@@ -228,6 +230,7 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
     // Searches have their own memory, so data stays searchable when it fills the rest of the budget.
     let query_memory_bytes = settings.api.query_memory_bytes.min(budget.limit_bytes() / QUERY_SHARE_OF_BUDGET);
     let ingestion = budget.share(budget.limit_bytes() - query_memory_bytes).with_headroom();
+    let findings_memory = budget.share(budget.limit_bytes() / FINDINGS_SHARE_OF_BUDGET);
     let tenants = Arc::new(TenantDirectory::open(disk.clone(), &settings.data_dir)?);
     let wal::OpenedLog { wal, writer, preparer, recovery } = open_log(&disk, &settings, salt_seed)?;
     let log = Arc::new(TelemetryLog::new(wal, clock.clone()).remembering_retries(disk.clone(), &settings.data_dir));
@@ -284,8 +287,14 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
     let external_labels = settings.rules.external.labels.clone();
     let backup =
         Arc::new(DataBackup::new(disk.clone(), data_dir.clone(), log.clone(), positions.into(), metric_source));
-    let book =
-        Arc::new(RuleRegistry::open(settings.rules.tenant.clone(), external_labels, &disk, &data_dir, clock.clone()));
+    let book = Arc::new(RuleRegistry::open(
+        settings.rules.tenant.clone(),
+        external_labels,
+        &disk,
+        &data_dir,
+        clock.clone(),
+        findings_memory,
+    ));
     let positions = RulesResources {
         disk,
         data_dir,

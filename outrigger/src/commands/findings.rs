@@ -122,7 +122,12 @@ fn fault(fault: &Fault, end: Time, options: &str) -> Vec<String> {
         "failure" | "delay" => failure_or_delay(fault),
         _ => vec![format!("{} {}", escaped(&uncoloured(&fault.title)), times(fault.since, fault.until))],
     };
-    lines.extend(fault.detail.as_ref().and_then(detail));
+    let error = if fault.kind == "failure" { fault.error.as_deref() } else { None };
+    if let Some(error) = error {
+        lines.insert(1, format!("  {}", escaped(&uncoloured(error))));
+    }
+    lines.extend(fault.detail.as_ref().filter(|detail| detail.kind != "exception" || error.is_none()).and_then(detail));
+    lines.extend(fault.statement.as_ref().map(|statement| format!("  statement: {}", escaped(statement))));
     if let Some(release) = &fault.release {
         let earlier = passed(release.time, fault.since);
         lines.push(format!("  version {} was deployed {earlier} earlier", escaped(&release.version)));
@@ -132,13 +137,19 @@ fn fault(fault: &Fault, end: Time, options: &str) -> Vec<String> {
     }
     lines.extend(in_common(&fault.shared));
     let start = fault.counted.as_ref().map_or(fault.since, |counted| counted.start);
-    if start.timestamp() != fault.since.timestamp() {
+    // Another fault may have cut the counted time short.
+    let counted_until =
+        fault.counted.as_ref().map(|counted| counted.end.timestamp()).filter(|time| *time < end.timestamp());
+    let until = counted_until.map(|time| Time::new(time.saturating_sub(Duration::from_nanos(1)))).or(fault.until);
+    if let Some(until) = until.filter(|until| Some(until.timestamp()) != fault.until.map(Time::timestamp)) {
+        lines.push(format!("  counted {}", times(start, Some(until))));
+    } else if start.timestamp() != fault.since.timestamp() {
         lines.push(format!("  counted from {}", second(start)));
     }
     lines.push(match fault.detail.as_ref().map(|detail| (detail.kind.as_str(), &detail.q)) {
         Some(("metric", query)) => format!("  outrigger metrics{options} {}", quoted(&escaped(query))),
-        Some(("sent", query)) => command("traces", query, start, fault.until, end, options),
-        _ => command("traces", &fault.q, start, fault.until, end, options),
+        Some(("sent", query)) => command("traces", query, start, until, end, options),
+        _ => command("traces", &fault.q, start, until, end, options),
     });
     lines
 }
@@ -152,6 +163,11 @@ fn detail(FaultDetail { kind, names: listed, value, before, .. }: &FaultDetail) 
         "missing_spans" | "missing_lines" => {
             format!("{:.0}% of sampled requests have it, was {:.0}%", value * 100.0, before * 100.0)
         }
+        "frequent" => {
+            format!("{:.0}% of sampled requests run {}, was {:.0}%", value * 100.0, names(listed), before * 100.0)
+        }
+        "expired_leases" => "the leases expired before the consumer settled the messages".to_owned(),
+        "messages" => format!("all failures are attempts at message {}", names(listed)),
         "wait" => format!("sampled messages wait {:.2} s, was {:.2} s", value / 1e9, before / 1e9),
         _ => return None,
     };
@@ -167,7 +183,10 @@ fn failure_or_delay(fault: &Fault) -> Vec<String> {
         (None, Some(callee)) => (format!("{service}: calls to {}", escaped(&callee.name)), ["have", "were"]),
         (None, None) => (service, ["has", "was"]),
     };
+    let is_unanswered = fault.caller.as_ref().is_some_and(|caller| caller.unanswered);
     let state = match (is_failure, fault.until) {
+        (true, None) if is_unanswered => format!("{has} got no answer"),
+        (true, Some(_)) if is_unanswered => "got no answer".to_owned(),
         (true, None) => format!("{has} been failing"),
         (true, Some(_)) => "failed".to_owned(),
         (false, None) => format!("{has} been slow"),

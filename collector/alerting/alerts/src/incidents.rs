@@ -2,7 +2,7 @@
 
 use crate::limits::INCIDENTS_BYTES_MAX;
 use basics::{ByteReader, Disk, ErrorClass, StateFormat, StateLayout, TenantName, Timestamp};
-use findings::{FaultKind, Finding, TrackedIncident};
+use findings::{Finding, Notice, TrackedIncident};
 use model::{CollectorId, Environment, LabelSet};
 use rules::{Alert, AlertState};
 use service::ApiError;
@@ -79,14 +79,22 @@ impl Incidents {
     }
 }
 
-/// The labels of an incident's alert. A higher severity makes it a new alert, and the earlier one expires.
-pub(crate) fn incident_labels(incident: &TrackedIncident) -> LabelSet {
+/// The labels of an incident's alerts: one for each time that it was sent.
+///
+/// Receivers notify only of an alert with new labels. The earlier alerts keep firing, since their end would read as a recovery.
+pub(crate) fn incident_labels(incident: &TrackedIncident) -> Vec<LabelSet> {
+    incident.notices().enumerate().map(|(number, notice)| notice_labels(incident, &notice, number)).collect()
+}
+
+fn notice_labels(incident: &TrackedIncident, notice: &Notice, number: usize) -> LabelSet {
+    let escalation = if number == 0 { String::new() } else { number.to_string() };
     let labels = [
         ("alertname", ALERT_NAME),
         ("environment", incident.environment.as_ref().map_or("", |environment| &environment.0)),
+        ("escalation", &escalation),
         ("incident", &incident.id),
-        ("service", &incident.service),
-        ("severity", incident.severity.name()),
+        ("service", &notice.service),
+        ("severity", notice.severity.name()),
     ];
     LabelSet::new(
         labels
@@ -103,22 +111,22 @@ pub(crate) fn build_alert(incident: &TrackedIncident, labels: LabelSet, base_url
     if let Some(closed) = incident.closed {
         alert.state = AlertState::Resolved { at_ms: closed.as_millis() };
     }
-    let mut lines: Vec<String> = incident
-        .findings
-        .iter()
-        .map(|finding| {
-            format!("{}, since {}", finding.headline(), Timestamp(finding.since().0 / 1_000_000_000 * 1_000_000_000))
-        })
-        .collect();
-    if let Some(fault) = incident.findings.first().and_then(Finding::fault) {
-        lines.extend(
-            fault.release.as_ref().map(|release| format!("version {} was deployed shortly before", release.version)),
-        );
-        lines.extend(
-            (!fault.passed_on_by.is_empty()).then(|| format!("also affects {}", fault.passed_on_by.join(", "))),
-        );
+    // Log patterns that differ only in their requests have one headline.
+    let mut headlines = std::collections::HashSet::new();
+    let distinct = incident.findings.iter().filter(|finding| headlines.insert(finding.headline()));
+    let mut lines: Vec<String> = distinct.flat_map(describe).collect();
+    let cause = incident.findings.first().and_then(Finding::fault);
+    let release = cause.and_then(|fault| fault.release.as_ref());
+    lines.extend(release.map(|release| format!("version {} was deployed shortly before", release.version)));
+    if let Some(fault) = cause.filter(|fault| !fault.passed_on_by.is_empty()) {
+        let verb = if incident.closed.is_some() { "affected" } else { "affects" };
+        lines.push(format!("also {verb} {}", fault.passed_on_by.join(", ")));
     }
-    let remark = if incident.is_dismissed { " (closed without a recovery)" } else { "" };
+    let remark = match (incident.is_dismissed, incident.closed) {
+        (true, _) => " (closed without a recovery)",
+        (false, Some(_)) => " (ended)",
+        (false, None) => "",
+    };
     let named = incident.environment.as_ref().filter(|environment| *environment.0 != *Environment::NONE);
     let location = named.map_or_else(String::new, |environment| format!("[{}] ", environment.0));
     alert.annotations.push(("description".to_owned(), lines.join("\n")));
@@ -138,19 +146,35 @@ pub(crate) fn build_alert(incident: &TrackedIncident, labels: LabelSet, base_url
     alert
 }
 
+/// The lines of a finding in a description: its headline with its times, and its remarks.
+fn describe(finding: &Finding) -> Vec<String> {
+    let since = whole_second(finding.since());
+    let mut line = match finding.until() {
+        Some(until) => format!("{}, from {since} to {}", finding.headline(), whole_second(until)),
+        None => format!("{}, since {since}", finding.headline()),
+    };
+    let Some(fault) = finding.fault() else { return vec![line] };
+    if let Some(worsened) = fault.worsened {
+        line += &format!("; it got worse, and is counted from {}", whole_second(worsened));
+    }
+    [line].into_iter().chain(fault.remarks()).collect()
+}
+
+fn whole_second(time: Timestamp) -> Timestamp {
+    Timestamp(time.0 / 1_000_000_000 * 1_000_000_000)
+}
+
 /// Whether the finding is a fault that traces can illustrate.
 ///
 /// The page of failures or delays has the impact and the traces, and lists the cause.
 fn has_traces(finding: &Finding) -> bool {
-    finding
-        .fault()
-        .is_some_and(|fault| matches!(fault.kind, FaultKind::Failure | FaultKind::Delay | FaultKind::Refusals))
+    finding.fault().is_some_and(|fault| fault.kind.has_bad_spans())
 }
 
 /// The page of a finding. Its range has a start and no end, so the link shows how the incident went on.
 fn finding_path(finding: &Finding, environment: Option<&Environment>) -> String {
     let start = finding.since().saturating_sub(std::time::Duration::from_secs(15 * 60));
-    let start = Timestamp(start.0 / 1_000_000_000 * 1_000_000_000);
+    let start = whole_second(start);
     let location =
         environment.map_or_else(String::new, |environment| format!("&env={}", percent_encode(&environment.0)));
     match finding {

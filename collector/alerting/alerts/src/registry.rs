@@ -60,6 +60,8 @@ pub struct RuleRegistry {
     pub saved: SavedRules,
     /// The incidents that are tracked.
     pub incidents: Incidents,
+    /// What searches for findings have read. The watcher and the API share it.
+    pub findings_cache: Arc<findings::FindingsCache>,
     /// The address of the web UI once it is bound. Links to incidents use it unless there is an external URL.
     pub own_url: OnceLock<String>,
     /// No rule is evaluated while this is set: the newest samples of the process's own metrics may be those of an earlier run.
@@ -74,6 +76,7 @@ impl RuleRegistry {
         disk: &Arc<dyn Disk>,
         dir: &Path,
         clock: Arc<dyn Clock>,
+        findings_memory: basics::MemoryBudget,
     ) -> RuleRegistry {
         let silences = Arc::new(Silences::open(disk.clone(), dir, clock));
         let saved = SavedRules::open(disk.clone(), dir);
@@ -89,6 +92,7 @@ impl RuleRegistry {
             silences,
             saved,
             incidents,
+            findings_cache: Arc::new(findings::FindingsCache::new(findings_memory)),
             own_url,
             awaits_own_metrics: AtomicBool::new(false),
         }
@@ -188,8 +192,9 @@ impl RuleRegistry {
         let groups = self.groups(tenant);
         let alerts = groups.iter().flat_map(|group| &group.rules).flat_map(|rule| &rule.alerts);
         let open = self.incidents.for_tenant(tenant).into_iter().filter(|incident| incident.closed.is_none());
-        let labels =
-            alerts.map(|alert| alert.labels.clone()).chain(open.map(|incident| incidents::incident_labels(&incident)));
+        let labels = alerts
+            .map(|alert| alert.labels.clone())
+            .chain(open.flat_map(|incident| incidents::incident_labels(&incident)));
         labels.map(|labels| self.sent_labels(tenant, &labels)).collect()
     }
 }

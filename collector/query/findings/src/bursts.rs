@@ -6,12 +6,13 @@
 use crate::episodes::{Cell, Episode, calm_baseline, likelier};
 use basics::Timestamp;
 use insights::grid::Grid;
+use model::TimeRange;
 use std::time::Duration;
 
 /// Trouble that lasts longer is an episode of its own.
 const BURST_MAX: Duration = Duration::from_secs(3 * 60);
 /// A shorter pause is part of a burst.
-const PAUSE_MIN: Duration = Duration::from_secs(60);
+pub(crate) const PAUSE_MIN: Duration = Duration::from_secs(60);
 /// Bursts with a longer pause between them are separate findings.
 /// It also bounds how long a finding stays ongoing while the next burst is awaited.
 const PAUSE_MAX: Duration = Duration::from_secs(20 * 60);
@@ -67,8 +68,13 @@ impl Bursts {
     }
 }
 
-/// Extends an episode of short bursts by the bursts before and after it.
-pub(crate) fn with_recurrences(mut episode: Episode, cells: &[Cell], grid: Grid) -> (Episode, Bursts) {
+/// Extends an episode of short bursts by the bursts before and after it, up to a pause that `is_boundary` selects.
+pub(crate) fn with_recurrences(
+    mut episode: Episode,
+    cells: &[Cell],
+    grid: Grid,
+    is_boundary: &dyn Fn(TimeRange) -> bool,
+) -> (Episode, Bursts) {
     let calm = calm_baseline(cells);
     // Group the suspicious cells into runs, across pauses that are too short to separate two bursts.
     let mut runs: Vec<Episode> = Vec::new();
@@ -96,7 +102,12 @@ pub(crate) fn with_recurrences(mut episode: Episode, cells: &[Cell], grid: Grid)
     let earlier = runs.partition_point(|run| run.from < episode.from);
     for run in runs[..earlier].iter().rev().chain(&runs[earlier..]) {
         let pause = time_between(grid, run.until, episode.from).max(time_between(grid, episode.until, run.from));
-        if pause <= PAUSE_MAX {
+        // The cells on both sides hold the ends of the pause.
+        let between = TimeRange {
+            start: grid.time(run.until.min(episode.until) - 1),
+            end: grid.time(run.from.max(episode.from) + 1),
+        };
+        if pause <= PAUSE_MAX && !is_boundary(between) {
             episode.from = episode.from.min(run.from);
             episode.until = episode.until.max(run.until);
             if pause > PAUSE_MIN {

@@ -70,7 +70,7 @@ pub fn findings(
             has_unlabelled: is_primary,
         });
         let metrics = metrics.as_ref().map(|metrics| metrics as &dyn SeriesSource);
-        let scoped = FindingsSources { logs: &logs, spans: &spans, metrics, tracked: &tracked, watch: sources.watch };
+        let scoped = FindingsSources { logs: &logs, spans: &spans, metrics, tracked: &tracked, ..sources };
         let mut result = check(scoped, request, guard)?;
         if *environment.0 == *Environment::NONE {
             result.end_silences(&tracked, window.end, |fault| has_moved(fault, sources, &known, window, guard));

@@ -2,13 +2,19 @@
 //!
 //! Failures are tested for each operation, and then for the remaining operations of a service or a callee together: a new
 //! operation has no calm times. Durations are tested far beyond the usual ones, and at the margins of the gate.
+//!
+//! Summaries do not know why a span failed. Once the sample is read, [`by_cause`] tests the failures again for each cause.
 
+use crate::cause::Cause;
 use crate::context::FindingsContext;
-use crate::episodes::{Cell, Episode, LIKELIER, episodes, rise, shift, shifted, sum};
+use crate::episodes::{BAD_MIN, Cell, Episode, LIKELIER, calm_baseline, episodes, rise, runs, shift, shifted, sum};
 use crate::operations::{Example, Operation, TimeSeries, TimeSeriesSet, rounded_up, slow_from};
+use crate::sample::Sample;
+use insights::grid::CELLS;
 use insights::margins::{FAILURE_MARGIN, SLOWER_MARGINS, SLOWER_NANOS_MIN};
+use model::TimeRange;
 use record_store::traffic::{duration_step, nanos_of_step};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// Episodes that are followed into traces: the clearest ones.
@@ -39,6 +45,10 @@ const REPEATS_LAST: Duration = Duration::from_secs(30);
 /// Percentiles are interpolated within steps, which may hide this part of their growth.
 const INTERPOLATION_ERROR: f64 = 0.03;
 
+/// In a large store, the failed spans of episodes are read up to this number, and from among at most this many spans.
+const FAILURES_READ_MAX: u64 = 50_000;
+const FAILURES_SEARCHED_MAX: u64 = 500_000;
+
 /// What is looked for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Trouble {
@@ -48,12 +58,20 @@ pub(crate) enum Trouble {
 }
 
 /// An episode of one operation, or the failures of several.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Candidate {
     /// At least one. They differ only in their names.
     pub(crate) operations: Vec<Operation>,
     pub(crate) episode: Episode,
     pub(crate) trouble: Trouble,
+    /// Only failures with this cause count.
+    pub(crate) cause: Option<Cause>,
+    /// The counts of the calm time before it.
+    pub(crate) usual: Cell,
+    /// Its bad spans begin within this time, which may cut through the first and the last cell.
+    pub(crate) bounds: TimeRange,
+    /// The time in which it must have begun, where its spans show that more exactly than cells.
+    pub(crate) onset: Option<TimeRange>,
     pub(crate) examples: Vec<Example>,
     /// It is too small to be a fault of the whole operation.
     pub(crate) is_faint: bool,
@@ -71,8 +89,11 @@ pub(crate) fn candidates(
     let faint_min = (time_series.all.len() as f64).ln()
         + if time_series.spans > crate::context::READ_RECORDS_MAX { LIKELIER_FAINT_COSTLY } else { LIKELIER_FAINT };
     let mut search = Search { context, faint_min, found: Vec::new() };
-    let all: Vec<_> =
-        time_series.all.iter().filter(|(operation, _)| !operation.is_duplicate && is_wanted(operation)).collect();
+    let all: Vec<_> = time_series
+        .all
+        .iter()
+        .filter(|(operation, _)| !operation.is_duplicate && !operation.is_time_in_queue() && is_wanted(operation))
+        .collect();
     for siblings in all.chunk_by(|current, next| current.0.is_sibling_of(next.0)) {
         let mut calm = Vec::new();
         for (operation, series) in siblings {
@@ -85,7 +106,131 @@ pub(crate) fn candidates(
         search.pooled_failures(&calm);
     }
     let (faint, clear) = search.found.into_iter().partition(|candidate| candidate.is_faint);
-    clearest(clear, EPISODES_MAX).into_iter().chain(clearest(faint, FAINT_EPISODES_MAX)).collect()
+    clearest(context, clear, EPISODES_MAX).into_iter().chain(clearest(context, faint, FAINT_EPISODES_MAX)).collect()
+}
+
+/// The times whose failed spans are worth reading: those of the clear episodes, from the latest back, as far as the limits allow.
+pub(crate) fn failure_times(
+    context: &FindingsContext<'_>,
+    time_series: &TimeSeriesSet,
+    candidates: &[Candidate],
+) -> Vec<TimeRange> {
+    let mut is_wanted = [false; CELLS];
+    for candidate in candidates.iter().filter(|candidate| candidate.is_clear_failure()) {
+        // The first failures may be too few for their cell to be part of the episode.
+        is_wanted[candidate.episode.from.saturating_sub(1)..candidate.episode.until].fill(true);
+    }
+    let failures_max = FAILURES_READ_MAX.min(crate::sample::affordable_spans(context));
+    let mut read = Cell::default();
+    for cell in (0..CELLS).rev() {
+        if is_wanted[cell] {
+            read = read.and(time_series.totals[cell]);
+            is_wanted[cell] = read.bad <= failures_max && read.all <= FAILURES_SEARCHED_MAX;
+        }
+    }
+    runs(0..CELLS, |cell| is_wanted[cell]).map(|cells| context.cell_times(cells)).collect()
+}
+
+/// Replaces the clear candidates about failures by one for each cause. That also finds a new cause among old failures.
+pub(crate) fn by_cause(
+    context: &FindingsContext<'_>,
+    time_series: &TimeSeriesSet,
+    sample: &Sample,
+    candidates: Vec<Candidate>,
+) -> Vec<Candidate> {
+    let all: Vec<_> = time_series.all.iter().filter(|(operation, _)| !operation.is_duplicate).collect();
+    let mut caused = Vec::new();
+    for siblings in all.chunk_by(|current, next| current.0.is_sibling_of(next.0)) {
+        let failures = siblings.iter().flat_map(|(operation, _)| sample.failures(operation, TimeRange::ALL));
+        let mut counts: BTreeMap<&Cause, u64> = BTreeMap::new();
+        for (_, cause) in failures {
+            *counts.entry(cause).or_default() += 1;
+        }
+        for (cause, _) in counts.into_iter().filter(|(_, count)| *count >= BAD_MIN) {
+            caused.extend(with_cause(context, sample, siblings, cause));
+        }
+    }
+    // An episode stays as it is if its causes are too many for any to stand out, or if the sample does not show them.
+    let (mixed, others): (Vec<Candidate>, Vec<Candidate>) = candidates
+        .into_iter()
+        .filter(|candidate| !candidate.is_clear_failure() || !candidate.is_covered_by(&caused))
+        .partition(Candidate::is_clear_failure);
+    caused.retain(|part| !mixed.iter().any(|whole| whole.meets(part)));
+    caused.extend(mixed);
+    clearest(context, caused, EPISODES_MAX).into_iter().chain(others).collect()
+}
+
+/// The episodes of one cause in operations that differ only in their names.
+fn with_cause(
+    context: &FindingsContext<'_>,
+    sample: &Sample,
+    siblings: &[(&Operation, &TimeSeries)],
+    cause: &Cause,
+) -> Vec<Candidate> {
+    let mut search = Search { context, faint_min: f64::INFINITY, found: Vec::new() };
+    let mut calm = Vec::new();
+    for (operation, series) in siblings {
+        let cells = sample.failure_cells(context, operation, series.failures(), &|other| other == cause);
+        if !search.failures(operation, series, &cells) {
+            calm.push((*operation, *series, cells));
+        }
+    }
+    search.pooled_failures(&calm);
+    for candidate in &mut search.found {
+        candidate.cause = Some(cause.clone());
+    }
+    // Cells whose failures were not read count for every cause, so the sample must show this one.
+    search.found.retain(|candidate| candidate.bad_spans(context, sample).count() as u64 >= BAD_MIN);
+    search.found
+}
+
+impl Candidate {
+    fn new(operations: Vec<Operation>, episode: Episode, trouble: Trouble, examples: Vec<Example>) -> Candidate {
+        Candidate {
+            operations,
+            episode,
+            trouble,
+            cause: None,
+            usual: Cell::default(),
+            bounds: TimeRange::ALL,
+            onset: None,
+            examples,
+            is_faint: false,
+            is_brief: false,
+        }
+    }
+
+    /// The bad spans of its episode in the sample.
+    pub(crate) fn bad_spans<'a>(
+        &'a self,
+        context: &FindingsContext<'_>,
+        sample: &'a Sample,
+    ) -> impl Iterator<Item = usize> + use<'a> {
+        let times = context.times(self.episode).intersect(self.bounds);
+        let all = self.operations.iter().flat_map(move |operation| sample.spans(operation, times)).copied();
+        // Time series count in steps, so the threshold may lie above spans that they have counted.
+        let slow = self.trouble.slow_nanos().map(|slow| nanos_of_step(duration_step(slow)));
+        all.filter(move |at| match (slow, sample.cause(*at)) {
+            (Some(slow), None) => sample.spans[*at].nanos >= slow,
+            (None, Some(cause)) => self.cause.as_ref().is_none_or(|wanted| wanted == cause),
+            (Some(_), Some(_)) | (None, None) => false,
+        })
+    }
+
+    fn is_clear_failure(&self) -> bool {
+        self.trouble == Trouble::Failure && !self.is_faint
+    }
+
+    fn meets(&self, other: &Candidate) -> bool {
+        self.episode.meets(&other.episode) && self.operations.iter().any(|own| other.operations.contains(own))
+    }
+
+    /// Whether these candidates have at least half of its additional failures.
+    fn is_covered_by(&self, parts: &[Candidate]) -> bool {
+        let covered: u64 = parts.iter().filter(|part| self.meets(part)).map(|part| part.episode.within.bad).sum();
+        let within = self.episode.within;
+        covered > 0 && 2.0 * covered as f64 >= within.bad as f64 - self.usual.share() * within.all as f64
+    }
 }
 
 struct Search<'a> {
@@ -103,14 +248,7 @@ impl Search<'_> {
         trouble: Trouble,
     ) -> &mut Candidate {
         let examples = series.examples(episode.from..episode.until, trouble.slow_nanos(), EXAMPLES_MAX);
-        self.found.push_mut(Candidate {
-            operations: vec![operation.clone()],
-            episode,
-            trouble,
-            examples,
-            is_faint: false,
-            is_brief: false,
-        })
+        self.found.push_mut(Candidate::new(vec![operation.clone()], episode, trouble, examples))
     }
 
     fn episodes(&self, cells: &[Cell], share_min: u64) -> Vec<Episode> {
@@ -137,11 +275,13 @@ impl Search<'_> {
             found.extend(shifted.map(|(episode, _)| episode));
         }
         for episode in &found {
-            _ = self.add(operation, series, *episode, Trouble::Failure);
+            self.add(operation, series, *episode, Trouble::Failure).usual = calm_baseline(&cells[..episode.from]);
         }
         // A smaller rise outside those episodes may be the fault of one tenant or instance.
         if let Some(episode) = rise(cells.to_vec(), &found, self.context.range_from(), self.faint_min) {
-            self.add(operation, series, episode, Trouble::Failure).is_faint = true;
+            let candidate = self.add(operation, series, episode, Trouble::Failure);
+            candidate.is_faint = true;
+            candidate.usual = sum(&cells[..episode.from]);
         }
         !found.is_empty()
     }
@@ -170,14 +310,8 @@ impl Search<'_> {
                 }
             }
             examples.truncate(EXAMPLES_MAX);
-            let candidate = Candidate {
-                operations,
-                episode,
-                trouble: Trouble::Failure,
-                examples,
-                is_faint: false,
-                is_brief: false,
-            };
+            let usual = calm_baseline(&pooled[..episode.from]);
+            let candidate = Candidate { usual, ..Candidate::new(operations, episode, Trouble::Failure, examples) };
             self.found.extend(Some(candidate).filter(|candidate| !candidate.operations.is_empty()));
         }
     }
@@ -200,7 +334,8 @@ impl Search<'_> {
             if found.is_empty() {
                 found = self.episodes(cells, SLOW_SHARE_MIN);
                 for episode in &found {
-                    _ = self.add(operation, time_series, *episode, Trouble::Delay(*slow));
+                    self.add(operation, time_series, *episode, Trouble::Delay(*slow)).usual =
+                        calm_baseline(&cells[..episode.from]);
                 }
             }
         }
@@ -279,8 +414,9 @@ impl Trouble {
 
 /// The `limit` clearest candidates, and as many again of services that have none among them. One fault in a fleet hits
 /// dozens of operations, and must not hide a smaller one in another service.
-fn clearest(mut found: Vec<Candidate>, limit: usize) -> Vec<Candidate> {
+fn clearest(context: &FindingsContext<'_>, mut found: Vec<Candidate>, limit: usize) -> Vec<Candidate> {
     found.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
+    found.sort_by_key(|candidate| !candidate.is_faint && !context.is_current(candidate.episode));
     let mut services = BTreeSet::new();
     let mut kept = 0;
     found.retain(|candidate| {

@@ -1,14 +1,17 @@
 //! What all detectors share during one search: the examined time, the guard, and the totals of their scans.
 
 use crate::bursts::Bursts;
+use crate::cache::{Piece, TenantCache, pieces, record_bytes};
 use crate::episodes::{Episode, LIKELIER};
 use crate::operations::TimeSeriesSet;
 use crate::request::FindingsRequest;
-use basics::Timestamp;
-use executor::{CutShort, QueryError, QueryGuard, SearchRequest, SearchResult, Work, search};
+use basics::{Reservation, Timestamp};
+use executor::{CutShort, QueryError, QueryGuard, SearchRequest, Work, search};
 use insights::grid::Grid;
-use model::{Filter, Present, ServiceNames, Signal, TimeRange};
+use model::{Filter, Present, Record, ServiceNames, Signal, TimeRange};
 use record_store::Snapshot;
+use std::any::Any;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// An episode that reaches the last cell is not over until it has been quiet for this long.
@@ -16,6 +19,9 @@ pub(crate) const QUIET_MIN: Duration = Duration::from_secs(3 * 60);
 /// No episode is over until it has been quiet for this many times the interval between its cases.
 /// If cases arrive at random, a gap of eight mean intervals occurs about once in 3,000 gaps.
 pub(crate) const QUIET_CASES: u32 = 8;
+
+/// Exporters deliver within this time, so an episode that ended no earlier may well go on.
+const CURRENT: Duration = Duration::from_secs(30);
 
 /// Up to this many sealed records may be read one by one, which allows cells of seconds in a store's first hour.
 pub(crate) const READ_RECORDS_MAX: u64 = 300_000;
@@ -27,10 +33,15 @@ const SEARCHED_SPANS: u64 = 1_000_000;
 pub(crate) struct FindingsContext<'a> {
     pub(crate) guard: &'a QueryGuard,
     pub(crate) request: &'a FindingsRequest,
+    pub(crate) cache: Option<TenantCache<'a>>,
     pub(crate) compared_from: Timestamp,
     pub(crate) grid: Grid,
     /// The services of both signals in the window; [`crate::releases::series`] sets them.
     pub(crate) names: ServiceNames,
+    /// Services, each with a time at which it was deployed.
+    pub(crate) deployments: Vec<(Box<str>, Timestamp)>,
+    /// Services, each with a time at which a tracked incident was over.
+    pub(crate) recoveries: Vec<(Box<str>, Timestamp)>,
     /// The log-likelihood ratio that an episode needs.
     pub(crate) likelier_min: f64,
     pub(crate) has_more: bool,
@@ -48,9 +59,12 @@ impl<'a> FindingsContext<'a> {
         FindingsContext {
             guard,
             request,
+            cache: None,
             compared_from,
             grid,
             names,
+            deployments: Vec::new(),
+            recoveries: Vec::new(),
             likelier_min,
             has_more: false,
             scanned: 0,
@@ -81,10 +95,29 @@ impl<'a> FindingsContext<'a> {
 
     /// The time of an episode's cells.
     pub(crate) fn times(&self, episode: Episode) -> TimeRange {
-        TimeRange {
-            start: self.grid.time(episode.from),
-            end: self.grid.time(episode.until).min(self.request.range.end),
-        }
+        self.cell_times(episode.from..episode.until)
+    }
+
+    /// The time of some cells.
+    pub(crate) fn cell_times(&self, cells: std::ops::Range<usize>) -> TimeRange {
+        TimeRange { start: self.grid.time(cells.start), end: self.grid.time(cells.end).min(self.request.range.end) }
+    }
+
+    /// The part of a cell that lies within a time, from 0 to 1.
+    pub(crate) fn cell_share(&self, cell: usize, time: TimeRange) -> f64 {
+        let whole = self.cell_times(cell..cell + 1);
+        let part = whole.intersect(time);
+        if part.is_empty() { 0.0 } else { part.end.since(part.start).div_duration_f64(whole.end.since(whole.start)) }
+    }
+
+    /// Whether an episode lasts into the last two cells. Limits must not cut it in favour of clearer ones that are over.
+    pub(crate) fn is_current(&self, episode: Episode) -> bool {
+        episode.until >= self.grid.last_cell() || self.grid.end().since(self.grid.time(episode.until)) <= CURRENT
+    }
+
+    /// Whether trouble of a service before a pause cannot be one finding with trouble after it.
+    pub(crate) fn has_boundary(&self, service: &str, pause: TimeRange) -> bool {
+        self.deployments.iter().chain(&self.recoveries).any(|(name, time)| **name == *service && pause.contains(*time))
     }
 
     /// The first cell of the range.
@@ -136,18 +169,64 @@ impl<'a> FindingsContext<'a> {
         parsed.ok()
     }
 
-    /// The newest records that match and began in the range.
+    /// Reserves memory. `None` if there is none, which cuts the result short.
+    pub(crate) fn reserve(&mut self, bytes: u64) -> Result<Option<Reservation>, QueryError> {
+        match self.guard.reserve(bytes) {
+            Ok(memory) => Ok(Some(memory)),
+            Err(stop) => {
+                self.count(0, Some(stop.cut_short()?), Work::default());
+                Ok(None)
+            }
+        }
+    }
+
+    /// Splits a snapshot into the pieces whose results the cache keeps.
+    pub(crate) fn pieces(&self, snapshot: &Snapshot, range: TimeRange) -> Vec<Piece> {
+        if self.cache.is_some() { pieces(snapshot, range) } else { vec![Piece::uncached(snapshot, range)] }
+    }
+
+    /// Takes the result of a query on a piece from the cache, or else calls `read`, which returns it with its bytes. `None` if it
+    /// could not all be read.
+    pub(crate) fn cached<T: Any + Send + Sync>(
+        &mut self,
+        piece: &Piece,
+        query: &str,
+        read: impl FnOnce(&mut FindingsContext<'a>) -> Result<Option<(T, u64)>, QueryError>,
+    ) -> Result<Option<Arc<T>>, QueryError> {
+        let entry = self.cache.zip(piece.key(query));
+        if let Some(known) = entry.as_ref().and_then(|(cache, key)| cache.get(key)) {
+            return Ok(Some(known));
+        }
+        let Some((value, bytes)) = read(self)? else { return Ok(None) };
+        let value = Arc::new(value);
+        if let Some((cache, key)) = entry
+            && self.cut_short.is_none()
+        {
+            cache.put(key, value.clone(), bytes);
+        }
+        Ok(Some(value))
+    }
+
+    /// The newest records that match a query and began in the range.
     pub(crate) fn newest(
         &mut self,
         snapshot: &Snapshot,
-        filter: Filter,
+        query_text: &str,
         range: TimeRange,
         limit: usize,
-    ) -> Result<SearchResult, QueryError> {
-        let request = SearchRequest { filter, range, limit, before: None, after_sequence: None };
-        let mut found = search(snapshot, &request, self.guard)?;
-        found.records.retain(|record| range.contains(record.position.time));
-        self.count(found.scanned, found.cut_short, found.work);
-        Ok(found)
+    ) -> Result<Arc<Vec<Record>>, QueryError> {
+        // A range that ends at the present does not come again.
+        let is_past = self.cache.is_some() && range.end < self.request.range.end;
+        let piece = if is_past { Piece::whole(snapshot, range) } else { Piece::uncached(snapshot, range) };
+        let found = self.cached(&piece, &format!("{limit} {query_text}"), |context| {
+            let Some(filter) = context.parse(query_text, snapshot.signal()) else { return Ok(None) };
+            let request = SearchRequest { filter, range, limit, before: None, after_sequence: None };
+            let mut found = search(snapshot, &request, context.guard)?;
+            found.records.retain(|record| range.contains(record.position.time));
+            context.count(found.scanned, found.cut_short, found.work);
+            let bytes = found.records.iter().map(record_bytes).sum();
+            Ok(Some((found.records, bytes)))
+        })?;
+        Ok(found.unwrap_or_default())
     }
 }

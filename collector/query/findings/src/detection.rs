@@ -6,15 +6,21 @@ use crate::context::{FindingsContext, READ_RECORDS_MAX};
 use crate::evidence::Evidence;
 use crate::fault::{DetailKind, Fault};
 use crate::finding::Finding;
-use crate::incidents::{self, RelatedFinding};
+use crate::incidents;
 use crate::operations::{Operation, TimeSeriesSet};
 use crate::readings::Readings;
+use crate::related::{AFTERMATH, RelatedFinding};
 use crate::releases::{self, Release, TimeSeries};
 use crate::request::FindingsRequest;
 use crate::result::FindingsResult;
 use crate::sample::Sample;
 use crate::sources::FindingsSources;
-use crate::{candidates, earlier, faults, messages, new_exceptions, outcomes, steps, stops, tracked, waits};
+use crate::tracked_incident::TrackedIncident;
+use crate::{
+    candidates, earlier, faults, instances, messages, new_exceptions, periods, refusals, steps, stops, subscriptions,
+    tracked, waits,
+};
+use basics::Timestamp;
 use executor::{QueryError, QueryGuard};
 use insights::compared_from;
 use insights::grid::Grid;
@@ -50,30 +56,15 @@ pub(crate) fn check(
     let known = TimeRange { start: known_from, end: known_until };
     let is_large = sealed_records(logs, known) + sealed_records(spans, known) > READ_RECORDS_MAX;
     let grid = if is_large { Grid::over_summaries(known) } else { Grid::over(known) };
-    let mut context = FindingsContext { compared_from, ..FindingsContext::new(guard, request, grid) };
+    let mut context =
+        FindingsContext { compared_from, cache: sources.cache, ..FindingsContext::new(guard, request, grid) };
     // This scan must come first: it also sets the service names that all detectors use.
     let series = releases::series(&mut context, logs, spans)?;
-    let mut found = detect(&mut context, sources, &series)?;
-    name(&mut found);
+    context.deployments = series.releases.iter().map(|release| (release.service.clone(), release.time)).collect();
+    context.recoveries = recoveries(sources.tracked);
+    let incidents = incidents::rank(detect(&mut context, sources, &series)?);
     let mut result = FindingsResult { compared_from, ..FindingsResult::default() };
-    // The limit is applied in ranked order, so it cuts the least urgent findings. An incident that loses all its
-    // findings is left out.
-    for (incident, findings) in incidents::incidents(found) {
-        let counts = (result.faults.len(), result.patterns.len());
-        for mut finding in findings {
-            finding.state().1.clone_from(&incident.id);
-            match finding {
-                Finding::Fault(fault) => result.faults.push(*fault),
-                Finding::Pattern(pattern) => result.patterns.push(*pattern),
-            }
-        }
-        context.limit(&mut result.faults);
-        context.limit(&mut result.patterns);
-        let has_kept_findings = counts != (result.faults.len(), result.patterns.len());
-        if has_kept_findings {
-            result.incidents.push(incident);
-        }
-    }
+    fill(&mut context, &mut result, incidents);
     let mut releases: Vec<Release> =
         series.releases.into_iter().filter(|release| range.contains(release.time)).collect();
     // The limit keeps the newest deployments, but they are listed oldest first.
@@ -84,11 +75,60 @@ pub(crate) fn check(
     Ok(FindingsResult { releases, has_more, scanned, cut_short, work, ..result })
 }
 
+/// Adds incidents and their findings in ranked order, up to the limit for each kind.
+///
+/// Each ongoing incident gets room for its cause first, so that the many findings of one do not push out another.
+fn fill(
+    context: &mut FindingsContext<'_>,
+    result: &mut FindingsResult,
+    incidents: Vec<(incidents::Incident, Vec<Finding>)>,
+) {
+    let kind = |finding: &Finding| usize::from(finding.fault().is_none());
+    let mut reserved = [0, 0];
+    for (_, findings) in incidents.iter().filter(|(incident, _)| incident.until.is_none()) {
+        reserved[kind(&findings[0])] += 1;
+    }
+    for (incident, findings) in incidents {
+        reserved[kind(&findings[0])] -= usize::from(incident.until.is_none());
+        for (index, mut finding) in findings.into_iter().enumerate() {
+            let taken = [result.faults.len(), result.patterns.len()][kind(&finding)];
+            let needed = if index == 0 { 0 } else { reserved[kind(&finding)] };
+            if taken + needed >= context.request.limit {
+                context.has_more = true;
+                continue;
+            }
+            if result.incidents.last().is_none_or(|last| last.id != incident.id) {
+                result.incidents.push(incident.clone());
+            }
+            finding.state().1.clone_from(&incident.id);
+            match finding {
+                Finding::Fault(fault) => result.faults.push(*fault),
+                Finding::Pattern(pattern) => result.patterns.push(*pattern),
+            }
+        }
+    }
+}
+
+/// The times at which tracked findings were seen to be over, with their services.
+fn recoveries(tracked: &[TrackedIncident]) -> Vec<(Box<str>, Timestamp)> {
+    let mut all = Vec::new();
+    for incident in tracked.iter().filter(|incident| !incident.is_dismissed) {
+        for finding in incident.followed() {
+            let after = finding.until().map(|until| until.saturating_add(AFTERMATH));
+            // An incident that was opened again has forgotten its earlier findings.
+            let before = (incident.recurrences > 0).then(|| finding.since().saturating_sub(AFTERMATH));
+            all.extend(after.into_iter().chain(before).map(|time| (finding.service().into(), time)));
+        }
+    }
+    all
+}
+
+/// Returns the findings of each incident.
 fn detect(
     context: &mut FindingsContext<'_>,
     sources: FindingsSources<'_>,
     series: &TimeSeries,
-) -> Result<Vec<RelatedFinding>, QueryError> {
+) -> Result<Vec<Vec<RelatedFinding>>, QueryError> {
     // The time series of the operations show when something went wrong (decision 0052).
     let time_series = &TimeSeriesSet::read(context, sources.spans, context.window())?;
     context.likelier_min += (time_series.all.len() as f64 / OPERATIONS_FEW).ln().max(0.0);
@@ -103,12 +143,11 @@ fn detect(
     let middles: Vec<usize> =
         ended.take(SAMPLED_EPISODES).map(|episode| (episode.from + episode.until - 1) / 2).collect();
     let mut sample = Sample::read(context, sources, time_series, series.logged.records, &middles)?;
-    sample.add_examples(context, sources.spans, &faults::examples(context, &sample, &candidates))?;
+    let candidates = faults::refine(context, sources.spans, time_series, &mut sample, candidates)?;
     let evidence =
         Evidence { spans: sources.spans, time_series, sample: &sample, searched: context.searched(time_series) };
-    // Outcomes come after failures, because a finding about an exception may replace one about all failures.
     let mut found = faults::faults(context, evidence, &candidates)?;
-    outcomes::add(context, evidence, &mut found)?;
+    found.extend(refusals::refusals(context, evidence)?);
     // Look for trouble that began before the examined time. That reads up to a day of spans, so it skips operations
     // that a candidate or an older tracked fault already accounts for.
     let open = sources.tracked.iter().flat_map(|incident| &incident.findings).filter_map(Finding::fault);
@@ -126,12 +165,14 @@ fn detect(
     // These detectors do not depend on each other. `incidents` relates their findings later.
     found.extend(stops::stops(context, evidence, &series.heard)?);
     found.extend(waits::long_waits(context, evidence)?);
-    found.extend(steps::missing(context, evidence, &series.releases)?);
+    found.extend(steps::changed(context, evidence, &series.releases)?);
     let readings = &Readings::read(context, sources)?;
     found.extend(readings.faults(context, evidence)?);
-    found.extend(messages::new_patterns(context, sources.logs, series, &sample)?);
-    // This detector must run last, because it reports only what no other finding shows.
+    found.extend(messages::new_patterns(context, sources.logs, series, evidence)?);
+    // These run last, since they depend on what the others have found.
+    found.extend(instances::stopped(context, evidence, sources.logs, &found)?);
     new_exceptions::add(context, sources, evidence, &mut found)?;
+    found.extend(subscriptions::poison_messages(context, evidence, &found)?);
     // Name the latest deployment of the blamed service shortly before each fault.
     for related in &mut found {
         if let Finding::Fault(fault) = &mut related.finding {
@@ -144,7 +185,10 @@ fn detect(
         }
     }
     tracked::merge(context, tracked::Checks { sources, evidence, readings }, &mut found)?;
-    Ok(found)
+    name(&mut found);
+    let mut groups = incidents::group(found);
+    periods::adjust(context, sources, evidence, &mut groups)?;
+    Ok(groups)
 }
 
 /// Whether the fault is in this operation, or is passed on by its service.
@@ -171,7 +215,12 @@ pub(crate) fn name(found: &mut [RelatedFinding]) {
                     .iter()
                     .any(|other| other.finding.id() == fault.location() && !other.finding.is_same_as(&related.finding));
                 let exception = fault.detail(DetailKind::Exception).and_then(|detail| detail.names.first());
-                let work = if is_taken { exception.or(fault.operations.first()) } else { exception };
+                let work = match (is_taken, fault.called.is_some() || fault.caller.is_some()) {
+                    (true, _) => exception.or(fault.operations.first()),
+                    // The callee tells a failed call from others.
+                    (false, true) => None,
+                    (false, false) => exception,
+                };
                 fault.location() + &work.map_or_else(String::new, |work| format!(":{work}"))
             }
         };

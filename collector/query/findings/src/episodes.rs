@@ -4,6 +4,8 @@
 //! spread evenly: Kulldorff's spatial scan statistic, in one dimension. It needs no threshold for each service, finds
 //! few failures among few requests as well as many among many, and does not depend on the request rate.
 
+use std::ops::Range;
+
 /// The log-likelihood ratio that an episode needs over chance. There are some 7,000 stretches to choose from; chance
 /// alone reaches this about once in a thousand series.
 pub(crate) const LIKELIER: f64 = 12.0;
@@ -30,6 +32,9 @@ const RISE_TIMES_MORE: f64 = 1.5;
 const RISE_LIKELIER_MAX: f64 = 24.0;
 /// The log-likelihood ratio that sets one value's spans apart. The value was chosen among many, so it needs more.
 const LIKELIER_APART: f64 = 14.0;
+
+/// Fewer events are no baseline.
+const CALM_EVENTS_MIN: u64 = 20;
 
 /// The events in a cell, and how many of them were bad.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -104,8 +109,11 @@ pub(crate) fn episodes(cells: &[Cell], range_from: usize, least: f64) -> Vec<Epi
         episode.widen(cells, &calm);
     }
     found.retain(|episode| episode.from > begins && episode.until > range_from);
+    // The latest one may have only just begun, and is kept beside the clearest ones.
+    let latest = found.pop();
     found.sort_by(|left, right| right.likelier.total_cmp(&left.likelier));
-    found.truncate(EPISODES_MAX);
+    found.truncate(EPISODES_MAX - 1);
+    found.extend(latest);
     found.sort_by_key(|episode| episode.from);
     found
 }
@@ -197,7 +205,7 @@ pub(crate) fn shifted(within: Cell, without: Cell) -> f64 {
 }
 
 /// The stretch with the most bad events beyond a share (Kadane's algorithm).
-fn greatest_excess(cells: &[Cell], share: f64) -> Option<Episode> {
+pub(crate) fn greatest_excess(cells: &[Cell], share: f64) -> Option<Episode> {
     let mut best = None;
     let mut from = 0;
     let mut excess = 0.0;
@@ -212,6 +220,18 @@ fn greatest_excess(cells: &[Cell], share: f64) -> Option<Episode> {
         }
     }
     best.map(|(_, at)| Episode { from: at.start, until: at.end, within: sum(&cells[at]), likelier: 0.0 })
+}
+
+/// The longest run of cells before `until` without an episode, if there was an episode and the run has enough events.
+pub(crate) fn calm_cells(cells: &[Cell], until: usize) -> Option<Range<usize>> {
+    let (earlier, _) = taken_out(&cells[..until], LIKELIER);
+    if earlier.is_empty() {
+        return None;
+    }
+    // The cells next to an episode may hold its first or last moments.
+    let is_calm = |cell: usize| earlier.iter().all(|episode| cell + 1 < episode.from || cell > episode.until);
+    let longest = runs(0..until, is_calm).max_by_key(|run| sum(&cells[run.clone()]).all)?;
+    (sum(&cells[longest.clone()]).all >= CALM_EVENTS_MIN).then_some(longest)
 }
 
 /// The counts outside all episodes.
@@ -318,6 +338,16 @@ fn log_ratio(within: Cell, without: Cell) -> f64 {
     part(within) + part(without)
 }
 
+/// The longest runs of cells that have a property.
+pub(crate) fn runs(cells: Range<usize>, has: impl Fn(usize) -> bool) -> impl Iterator<Item = Range<usize>> {
+    let mut from = cells.start;
+    std::iter::from_fn(move || {
+        let start = (from..cells.end).find(|cell| has(*cell))?;
+        from = (start..cells.end).find(|cell| !has(*cell)).unwrap_or(cells.end);
+        Some(start..from)
+    })
+}
+
 pub(crate) fn sum(cells: &[Cell]) -> Cell {
     cells.iter().fold(Cell::default(), |sum, cell| sum.and(*cell))
 }
@@ -327,7 +357,7 @@ impl Cell {
         Cell { all: self.all.saturating_add(other.all), bad: self.bad.saturating_add(other.bad) }
     }
 
-    fn without(self, part: Cell) -> Cell {
+    pub(crate) fn without(self, part: Cell) -> Cell {
         Cell { all: self.all.saturating_sub(part.all), bad: self.bad.saturating_sub(part.bad) }
     }
 

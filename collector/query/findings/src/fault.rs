@@ -11,6 +11,9 @@ use std::time::Duration;
 /// A shorter time splits one outage into several incidents. A longer one hides a second fault inside the first.
 const TOGETHER: Duration = Duration::from_secs(150);
 
+/// The attribute with the id of a message in a queue.
+pub(crate) const MESSAGE_ID_KEY: &str = "messaging.message.id";
+
 /// Something that fails, is slow, has stopped or is running out.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Fault {
@@ -40,7 +43,7 @@ pub struct Fault {
     pub episodes: usize,
     /// All such work in `counted`.
     pub during: FaultStats,
-    /// The time of the fault, as far as it is within the examined time.
+    /// The time of the fault, as far as it is within the examined time and no other fault distorts its figures.
     pub counted: TimeRange,
     /// All such work in `baseline`.
     pub before: FaultStats,
@@ -58,6 +61,16 @@ pub struct Fault {
     pub shared: Vec<SharedValue>,
     /// What traces or metrics say beyond the figures.
     pub detail: Option<Detail>,
+    /// The exception of its failures as `Type: message`, with the message of the latest. Of a chain it is the root cause.
+    pub error: Option<Box<str>>,
+    /// The database statement that nearly all affected spans run.
+    pub statement: Option<Box<str>>,
+    /// Identifies why its spans fail; empty if that is not known. Failures without a cause in common are different findings.
+    pub causes: Vec<Box<str>>,
+    /// The search condition for those causes, which `query` includes if the work fails in other ways too.
+    pub cause_condition: String,
+    /// When it last got clearly worse. Its figures are counted from then.
+    pub worsened: Option<Timestamp>,
     /// The query for the affected spans.
     pub query: String,
     /// The query for all such work.
@@ -89,13 +102,49 @@ pub enum FaultKind {
     Cpu,
     /// An instance is near its memory limit.
     Memory,
+    /// A heap is nearly full after garbage collection.
+    Heap,
+    /// An instance spends much of its time in garbage collection.
+    Gc,
+    /// Requests wait for a connection of a pool.
+    Pool,
+    /// An instance has far more threads or goroutines than usual.
+    Threads,
+    /// Nearly all request threads of an instance are busy, or its event loop is.
+    Workers,
+    /// Some instances of a service have stopped handling requests, and others go on.
+    Instance,
+    /// Messages have become dead letters.
+    DeadLetters,
+    /// A consumer takes messages and settles none.
+    Unsettled,
 }
 
 impl FaultKind {
     /// All of them. Their indexes here are stored, so new ones are appended.
-    pub const ALL: [FaultKind; 11] = {
+    pub const ALL: [FaultKind; 19] = {
         use FaultKind::*;
-        [Failure, Delay, Refusals, Wait, Missing, Silence, Traffic, Backlog, Down, Cpu, Memory]
+        [
+            Failure,
+            Delay,
+            Refusals,
+            Wait,
+            Missing,
+            Silence,
+            Traffic,
+            Backlog,
+            Down,
+            Cpu,
+            Memory,
+            Heap,
+            Gc,
+            Pool,
+            Threads,
+            Workers,
+            Instance,
+            DeadLetters,
+            Unsettled,
+        ]
     };
 
     /// The name in API responses.
@@ -112,7 +161,35 @@ impl FaultKind {
             FaultKind::Down => "down",
             FaultKind::Cpu => "cpu",
             FaultKind::Memory => "memory",
+            FaultKind::Heap => "heap",
+            FaultKind::Gc => "gc",
+            FaultKind::Pool => "pool",
+            FaultKind::Threads => "threads",
+            FaultKind::Workers => "workers",
+            FaultKind::Instance => "instance",
+            FaultKind::DeadLetters => "dead_letters",
+            FaultKind::Unsettled => "unsettled",
         }
+    }
+
+    /// Whether an instance runs out of something by itself, which is a cause and never an effect.
+    pub(crate) fn is_saturation(self) -> bool {
+        matches!(self, FaultKind::Cpu | FaultKind::Memory | FaultKind::Heap | FaultKind::Gc)
+    }
+
+    /// Whether work piles up in an instance, which it does whenever anything is slow.
+    pub(crate) fn is_congestion(self) -> bool {
+        matches!(self, FaultKind::Pool | FaultKind::Threads | FaultKind::Workers)
+    }
+
+    /// Whether it is about the state of a queue, which its consumer causes.
+    pub(crate) fn is_of_queue(self) -> bool {
+        matches!(self, FaultKind::Backlog | FaultKind::Wait | FaultKind::DeadLetters | FaultKind::Unsettled)
+    }
+
+    /// Whether its query picks the bad spans out of all its work.
+    pub fn has_bad_spans(self) -> bool {
+        matches!(self, FaultKind::Failure | FaultKind::Delay | FaultKind::Refusals)
     }
 }
 
@@ -134,7 +211,7 @@ pub struct Detail {
 /// What a [`Detail`] is about.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DetailKind {
-    /// The fault is about new exceptions of these types.
+    /// The fault is about exceptions of these types.
     Exception,
     /// The requests got these status codes.
     Status,
@@ -154,13 +231,36 @@ pub enum DetailKind {
     Sent,
     /// `value` is the latest result of the PromQL `query` during the fault, for this instance or queue.
     Metric,
+    /// This step is no slower, but more requests have it. `value` is their share of the sampled ones, and `query` finds the step.
+    Frequent,
+    /// These `value` instances have stopped, of `before` that were running.
+    Instances,
+    /// The consumer kept messages until their leases expired.
+    ExpiredLeases,
+    /// The failures are attempts at the messages with these ids.
+    Messages,
 }
 
 impl DetailKind {
     /// All of them. Their indexes here are stored, so new ones are appended.
-    pub const ALL: [DetailKind; 10] = {
+    pub const ALL: [DetailKind; 14] = {
         use DetailKind::*;
-        [Exception, Status, Span, Callees, Repeats, MissingSpans, MissingLines, Wait, Sent, Metric]
+        [
+            Exception,
+            Status,
+            Span,
+            Callees,
+            Repeats,
+            MissingSpans,
+            MissingLines,
+            Wait,
+            Sent,
+            Metric,
+            Frequent,
+            Instances,
+            ExpiredLeases,
+            Messages,
+        ]
     };
 
     /// The name in API responses.
@@ -176,6 +276,10 @@ impl DetailKind {
             DetailKind::Wait => "wait",
             DetailKind::Sent => "sent",
             DetailKind::Metric => "metric",
+            DetailKind::Frequent => "frequent",
+            DetailKind::Instances => "instances",
+            DetailKind::ExpiredLeases => "expired_leases",
+            DetailKind::Messages => "messages",
         }
     }
 
@@ -219,7 +323,7 @@ pub struct Caller {
 pub struct FaultStats {
     /// How many spans, how many of them failed, how long they took. Of a fault about an exception, only its failures count.
     pub stats: Stats,
-    /// How many were slow.
+    /// How many were slow. Of a failure, only its failed spans count.
     pub slow: u64,
     /// How many the fault's query finds.
     pub affected: u64,
@@ -252,6 +356,11 @@ impl Fault {
             release: None,
             shared: Vec::new(),
             detail: None,
+            error: None,
+            statement: None,
+            causes: Vec::new(),
+            cause_condition: String::new(),
+            worsened: None,
             query: all_query.clone(),
             all_query,
         }
@@ -283,7 +392,29 @@ impl Fault {
             && (self.kind, &self.service, &self.called, self.reporter())
                 == (other.kind, &other.service, &other.called, other.reporter())
             && self.shares_operation(other)
+            && self.shares_cause(other)
             && begin_together(self.since, other.since)
+    }
+
+    /// Whether two faults may have one cause. One that names none may have any.
+    pub(crate) fn shares_cause(&self, other: &Fault) -> bool {
+        self.causes.is_empty()
+            || other.causes.is_empty()
+            || self.causes.iter().any(|cause| other.causes.contains(cause))
+    }
+
+    /// The id of the message that has become a dead letter, if there is only one and spans name it.
+    pub(crate) fn dead_letter(&self) -> Option<&str> {
+        if self.kind != FaultKind::DeadLetters {
+            return None;
+        }
+        self.shared.iter().find(|shared| *shared.field == *MESSAGE_ID_KEY).map(|shared| &*shared.value)
+    }
+
+    /// Whether its calls fail only after a long wait for a service.
+    pub fn is_unanswered(&self) -> bool {
+        let is_slow = self.during.slow * 2 > self.during.affected;
+        self.kind == FaultKind::Failure && is_slow && self.caller.as_ref().is_some_and(|caller| !caller.is_refused)
     }
 
     /// Whether two faults have an operation in common. One that names none is about all.
@@ -294,5 +425,16 @@ impl Fault {
 }
 
 pub(crate) fn begin_together(timestamp: Timestamp, other: Timestamp) -> bool {
-    timestamp.since(other).max(other.since(timestamp)) <= TOGETHER
+    distance(timestamp, other) <= TOGETHER
+}
+
+/// The time between two moments, in either order.
+pub(crate) fn distance(timestamp: Timestamp, other: Timestamp) -> Duration {
+    timestamp.since(other).max(other.since(timestamp))
+}
+
+/// Whether two sets of operations are the same work, given how many they share and how many the larger one has. A short fault
+/// may miss the rare ones.
+pub(crate) fn are_similar(shared: usize, larger: usize) -> bool {
+    shared * 4 >= larger * 3
 }

@@ -6,25 +6,28 @@
 //! A rise of bad spans that is too small to be a fault is followed in the same way. It is reported only if it belongs to one
 //! value of an attribute: see [`super::values`].
 
-use crate::candidates::{Candidate, Trouble, has_doubled};
+use crate::candidates::{Candidate, Trouble, by_cause, failure_times, has_doubled};
 use crate::context::FindingsContext;
-use crate::described::{described, measure_episode};
-use crate::draft::{Draft, merged, with_common_ends, without_echoes};
+use crate::described::{DELAY_MIN, described, measure_episode};
+use crate::draft::{Draft, merged, with_bursts, with_common_ends, with_worsened_operations, without_echoes};
 use crate::episodes::{
-    BAD_MIN, Cell, LIKELIER, LIKELIER_CONFIRMING, is_clear, is_clear_in, is_confirmed, is_higher, shifted, sum, whole,
+    BAD_MIN, LIKELIER, LIKELIER_CONFIRMING, is_clear, is_clear_in, is_confirmed, is_higher, shifted, whole,
 };
 use crate::evidence::Evidence;
 use crate::fault::{CallTarget, Caller, Fault, FaultKind};
-use crate::incidents::RelatedFinding;
 use crate::observations::observations;
-use crate::operations::{Example, Operation, TimeSeries, rounded_up, spread};
+use crate::operations::{Example, Operation, TimeSeries, TimeSeriesSet, rounded_up, spread};
 use crate::origin::{self, Origin, passed_on_by, requests_above};
+use crate::related::RelatedFinding;
 use crate::sample::Sample;
+use crate::stretches::stretches;
+use crate::subscriptions;
 use crate::time_spent::{self, Usual};
 use crate::values::{SHARE_MAX, faults_by_value};
 use executor::QueryError;
 use insights::NodeKind;
-use model::PeerKind;
+use model::{PeerKind, TimeRange};
+use record_store::Snapshot;
 use std::cell::RefCell;
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -44,11 +47,25 @@ const FOLLOWED_MAX: usize = 12;
 const FOLLOWED_MIN: usize = 3;
 /// Episodes whose examples are all read. Most others only pass on the trouble of these, and get one.
 const FOLLOWED_IN_FULL: usize = 4;
-/// A delay that is over sooner is one pause, however many requests it hit.
-const DELAY_MIN: Duration = Duration::from_secs(10);
 /// The share of slow spans must grow by this factor. A much higher one would miss slowdowns at the gate's margin, whose
 /// threshold many spans may pass in calm times too.
 const SLOW_TIMES_MORE: f64 = 1.4;
+
+/// Splits candidates by cause and at their pauses, and adds the spans to the sample that it takes to follow each.
+pub(crate) fn refine(
+    context: &mut FindingsContext<'_>,
+    spans: &Snapshot,
+    time_series: &TimeSeriesSet,
+    sample: &mut Sample,
+    candidates: Vec<Candidate>,
+) -> Result<Vec<Candidate>, QueryError> {
+    sample.add_failures(context, spans, &failure_times(context, time_series, &candidates))?;
+    let candidates = by_cause(context, time_series, sample, candidates).into_iter();
+    let candidates: Vec<Candidate> =
+        candidates.flat_map(|candidate| stretches(context, time_series, sample, candidate)).collect();
+    sample.add_examples(context, spans, &examples(context, sample, &candidates))?;
+    Ok(candidates)
+}
 
 /// The examples whose traces the sample lacks.
 pub(crate) fn examples(context: &FindingsContext<'_>, sample: &Sample, candidates: &[Candidate]) -> Vec<Example> {
@@ -80,13 +97,11 @@ pub(crate) fn faults(
     let (faint, clear): (Vec<&Candidate>, Vec<&Candidate>) =
         candidates.iter().partition(|candidate| candidate.is_faint);
     // Follow the clear candidates to their origins. Bursts are joined only once the origin is known, so that two causes
-    // that hit one route stay apart (decision 0030). The longer episodes may then overlap, and are merged again.
-    let mut drafts =
-        merged(clear.into_iter().flat_map(|candidate| followed(context, evidence, candidate)).collect(), grid);
-    for draft in &mut drafts {
-        draft.add_recurrences(evidence.time_series, grid);
-    }
-    let mut drafts = with_common_ends(without_echoes(&merged(drafts, grid)), grid);
+    // that hit one route stay apart (decision 0030).
+    let drafts = merged(clear.into_iter().flat_map(|candidate| followed(context, evidence, candidate)).collect(), grid);
+    let drafts = with_worsened_operations(context, evidence, &drafts);
+    let drafts = with_bursts(context, evidence, &drafts);
+    let mut drafts = with_common_ends(without_echoes(&drafts), grid);
     // Follow the faint rises that these origins do not already account for.
     let faint = faint.into_iter().filter(|candidate| !drafts.iter().any(|draft| candidate.is_echo_of(draft)));
     let mut hints = merged(faint.flat_map(|candidate| followed(context, evidence, candidate)).collect(), grid);
@@ -94,16 +109,25 @@ pub(crate) fn faults(
     for found in [&mut drafts, &mut hints] {
         found.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
     }
+    drafts.sort_by_key(|draft| !context.is_current(draft.episode));
     context.limit(&mut drafts);
+    for draft in &mut drafts {
+        draft.add_unnamed_routes(context, evidence.time_series);
+        draft.exclude_other_faults(context, evidence);
+    }
     // Count the spans of each origin exactly. A faint rise can only yield the fault of a single attribute value.
     let mut faults = Vec::new();
     let mut by_value = Vec::new();
     for draft in &drafts {
+        if draft.first().is_delivery() {
+            faults.extend(subscriptions::faults(context, evidence, draft)?);
+            continue;
+        }
         let (fault, of_values) = counted(context, evidence, draft)?;
         faults.extend(fault.map(|fault| draft.found(evidence.sample, fault)));
         by_value.extend(of_values);
     }
-    for hint in hints.iter().take(HINTS_MAX) {
+    for hint in hints.iter().filter(|hint| !hint.first().is_delivery()).take(HINTS_MAX) {
         by_value.extend(faults_by_value(context, evidence, hint)?);
     }
     // Several drafts may lead to one value. The deepest has the most services above it.
@@ -142,7 +166,10 @@ fn counted(
         return Ok((None, Vec::new()));
     };
     let within = measured.during.cell();
-    let outside = measured.outside();
+    // Later faults would make the time after it look bad, and earlier ones the time before it.
+    let before = measured.before.cell();
+    let is_calmer_before = before.all >= within.all && before.share() < measured.outside().share() / 2.0;
+    let outside = if is_calmer_before { before } else { measured.outside() };
     // The exact counts must confirm the episode. An origin in the candidate's own operation was picked among many
     // stretches of time, and needs the full evidence. An origin that traces led to is tested in one stretch, and needs
     // less.
@@ -168,7 +195,9 @@ fn counted(
             && shifted(within, outside) >= least
             && within.share() >= SLOW_TIMES_MORE * outside.share()
     };
-    let lasts = fault.kind == FaultKind::Failure || measured.counted.end.since(fault.since) >= DELAY_MIN;
+    // The statements that wait for a lock all begin within seconds, since they then hold every connection.
+    let took = Duration::from_nanos(measured.during.stats().stats.p50_nanos.unwrap_or(0).unsigned_abs());
+    let lasts = fault.kind == FaultKind::Failure || measured.counted.end.since(fault.since).max(took) >= DELAY_MIN;
     if !is_enough || !lasts {
         return Ok((None, Vec::new()));
     }
@@ -186,26 +215,10 @@ fn counted(
     if explained > 0 && explained * 100 >= within.bad.saturating_sub(usual) * EXPLAINED_SHARE {
         return Ok((None, by_value));
     }
-    Ok((described(context, evidence, draft, fault, measured)?, by_value))
+    Ok((Some(described(context, evidence, draft, fault, &measured)?), by_value))
 }
 
 impl Candidate {
-    /// The bad spans of its episode in the sample.
-    fn bad_spans<'a>(
-        &'a self,
-        context: &FindingsContext<'_>,
-        sample: &'a Sample,
-    ) -> impl Iterator<Item = usize> + use<'a> {
-        let times = context.times(self.episode);
-        let all = self.operations.iter().flat_map(move |operation| sample.spans(operation, times)).copied();
-        // Courses count in steps, so the threshold may lie above spans that they have counted.
-        let slow = self
-            .trouble
-            .slow_nanos()
-            .map(|slow| record_store::traffic::nanos_of_step(record_store::traffic::duration_step(slow)));
-        all.filter(move |at| slow.map_or(sample.class(*at).is_error, |slow| sample.spans[*at].nanos >= slow))
-    }
-
     /// Whether it is the same kind of trouble as a known fault, began with it, and is in a service that the fault affects.
     fn is_echo_of(&self, draft: &Draft) -> bool {
         let draft_episode = self.episode;
@@ -219,11 +232,8 @@ impl Candidate {
     /// Whether those of its `failed` spans in which no call failed stand for twice its earlier failures.
     fn fails_by_itself(&self, evidence: Evidence<'_>, failed: &[usize]) -> bool {
         let local_failures = failed.iter().filter(|at| !origin::fails_in_call(evidence.sample, **at)).count();
-        let time_series = self.operations.iter().filter_map(|operation| evidence.time_series.get(operation));
-        let before =
-            time_series.fold(Cell::default(), |all, series| all.and(sum(&series.failures()[..self.episode.from])));
         local_failures >= FOLLOWED_MIN
-            && local_failures as f64 / failed.len() as f64 * self.episode.within.share() >= 2.0 * before.share()
+            && local_failures as f64 / failed.len() as f64 * self.episode.within.share() >= 2.0 * self.usual.share()
     }
 
     /// Whether other work failed more than usual at that time, too. Work without a past may be the cause.
@@ -284,7 +294,7 @@ fn followed(context: &FindingsContext<'_>, evidence: Evidence<'_>, candidate: &C
     let bad = spread(bad, FOLLOWED_MAX);
     let mut drafts: Vec<(Draft, usize)> = Vec::new();
     for draft in bad.iter().filter_map(|at| follower.follow(*at)) {
-        match drafts.iter_mut().find(|(known, _)| known.is_of_one_position(&draft)) {
+        match drafts.iter_mut().find(|(known, _)| known.is_alike(&draft)) {
             Some((known, count)) => {
                 known.absorb(draft);
                 *count += 1;
@@ -341,6 +351,23 @@ impl Follower<'_> {
             detail,
             ..self.draft_for_span(span)
         };
+        if is_failure {
+            // The episode of a caller with mixed causes says nothing about those of the callee.
+            if self.candidate.cause.is_some() || !(draft.is_own || self.candidate.is_faint) {
+                draft.causes.extend(sample.cause(span).cloned());
+            }
+            let slow = self.evidence.time_series.get(operation).and_then(TimeSeries::slow_nanos);
+            draft.slow_nanos = slow.filter(|slow| sample.spans[span].nanos >= *slow);
+        }
+        // A fallback may hide a call that timed out, so that its request is only slow. The call has its own finding.
+        if !is_failure && sample.class(span).is_error && self.is_unusual(operation) {
+            return None;
+        }
+        // The spans of a callee that hangs have not arrived yet.
+        let callee = match callee {
+            None if !is_failure && origin::is_unanswered(sample, span) => self.silent_callee(span, operation),
+            callee => callee,
+        };
         match callee.filter(|callee| *callee != operation.service) {
             // The trouble is between two services. The callee is blamed, but only the caller's spans can be counted.
             Some(callee) => {
@@ -381,7 +408,11 @@ impl Follower<'_> {
         let refusing = origin::refusal(sample, span).and_then(|(_, callee)| callee).map(Box::from);
         Origin {
             callee: refusing.or_else(|| {
-                if origin::is_unanswered(sample, span) { self.silent_callee(span, operation) } else { None }
+                if origin::is_unanswered(sample, span) {
+                    self.silent_callee(span, operation)
+                } else {
+                    origin::late_callee(sample, span)
+                }
             }),
             ..Origin::at(span)
         }
@@ -411,10 +442,14 @@ impl Follower<'_> {
 
     /// A draft of an operation that the candidate's traces pass through.
     fn draft(&self, operation: &Operation) -> Draft {
+        let is_own = self.candidate.operations.contains(operation);
         Draft {
             earliest: self.earliest,
+            // The spans of other operations begin a little earlier or later.
+            bounds: if is_own { self.candidate.bounds } else { TimeRange::ALL },
+            onset: if is_own { self.candidate.onset } else { None },
             has_failures: self.candidate.trouble == Trouble::Failure,
-            is_own: self.candidate.operations.contains(operation),
+            is_own,
             per_trace: self.per_trace,
             ..Draft::new(operation, self.candidate.episode)
         }

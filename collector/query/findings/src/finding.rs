@@ -1,6 +1,6 @@
 //! A finding of either kind, and how urgent it is.
 
-use crate::fault::{Fault, FaultKind};
+use crate::fault::{DetailKind, Fault, FaultKind, are_similar};
 use crate::shared::SharedValue;
 use basics::Timestamp;
 use model::{Record, TimeRange};
@@ -14,6 +14,16 @@ const CRITICAL_SHARE: f64 = 0.05;
 /// Full CPU alone is worth a notification after this long: a process may need all of it to start.
 const CPU_LASTS: Duration = Duration::from_secs(5 * 60);
 
+/// The same for a busy runtime or pool. It takes two values of an SDK that reports once a minute.
+const BUSY_LASTS: Duration = Duration::from_secs(90);
+/// Nobody is woken for a median that grows by fewer nanoseconds.
+const NOTICED_NANOS: i64 = 25_000_000;
+/// A finding is seen at most this long after its cause began: in busy work, and at the latest, as in rare work and in metrics.
+const SEEN_AFTER_MIN: Duration = Duration::from_secs(15);
+const SEEN_AFTER_MAX: Duration = Duration::from_secs(150);
+/// In between, it is seen within this many of its mean intervals. Chance exceeds that once in a thousand.
+const SEEN_AFTER_CASES: f64 = 7.0;
+
 /// A pattern that is new.
 #[derive(Debug, Clone, PartialEq)]
 pub struct NewPattern {
@@ -23,11 +33,14 @@ pub struct NewPattern {
     pub incident: String,
     /// Its level is error or above.
     pub is_error: bool,
+    /// What its records report.
+    pub source: PatternSource,
     /// The service that logs it.
     pub service: Box<str>,
     /// The pattern, with `<_>` for what varies in it.
     pub pattern: Box<str>,
-    /// The pattern with the values that all of its records share, and `…` for the rest.
+    /// The pattern with the values that all of its records share, and `…` for the rest. Exceptions and access logs are
+    /// described by their fields instead.
     pub message: String,
     /// Its newest record.
     pub record: Option<Record>,
@@ -47,6 +60,26 @@ pub struct NewPattern {
     pub shared: Vec<SharedValue>,
     /// The query for its records.
     pub query: String,
+}
+
+/// What the records of a pattern report.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum PatternSource {
+    /// Anything else.
+    #[default]
+    Message,
+    /// An exception.
+    Exception,
+    /// A request that a gateway has passed on, and that got an error status.
+    Access,
+    /// A request for which a gateway got no response.
+    Upstream,
+}
+
+impl PatternSource {
+    /// All of them. Their indexes here are stored, so new ones are appended.
+    pub const ALL: [PatternSource; 4] =
+        [PatternSource::Message, PatternSource::Exception, PatternSource::Access, PatternSource::Upstream];
 }
 
 /// How urgent a finding is.
@@ -141,6 +174,87 @@ impl Finding {
         }
     }
 
+    /// Like [`Finding::times`], but without the calm time in which its end is not certain yet.
+    pub(crate) fn active_time(&self) -> TimeRange {
+        let counted = match self {
+            Finding::Fault(fault) => fault.counted,
+            Finding::Pattern(pattern) => pattern.counted,
+        };
+        if self.until().is_some() { self.times() } else { TimeRange { start: self.since(), end: counted.end } }
+    }
+
+    /// How much later than its cause it may seem to have begun.
+    pub(crate) fn start_margin(&self) -> Duration {
+        let (cases, time) = match self {
+            Finding::Pattern(pattern) => (pattern.records, pattern.counted),
+            Finding::Fault(fault) if fault.kind.has_bad_spans() => (fault.during.affected, fault.counted),
+            Finding::Fault(fault) if matches!(fault.kind, FaultKind::Silence | FaultKind::Instance) => {
+                (fault.before.affected, fault.baseline)
+            }
+            Finding::Fault(_) => return SEEN_AFTER_MAX,
+        };
+        let wait = Duration::from_secs_f64(SEEN_AFTER_CASES * length_seconds(time) / cases.max(1) as f64);
+        wait.saturating_add(SEEN_AFTER_MIN).min(SEEN_AFTER_MAX)
+    }
+
+    /// Whether two findings may have begun in the same moment.
+    pub(crate) fn begins_with(&self, other: &Finding) -> bool {
+        self.since().since(other.since()) <= self.start_margin()
+            && other.since().since(self.since()) <= other.start_margin()
+    }
+
+    /// Whether it may accompany any fault, as a backlog does, or the line that a framework logs for each failed request.
+    pub(crate) fn is_symptom(&self) -> bool {
+        self.fault().is_none_or(|fault| {
+            matches!(fault.kind, FaultKind::Missing | FaultKind::Traffic)
+                || fault.kind.is_of_queue()
+                || fault.kind.is_congestion()
+        })
+    }
+
+    /// Whether it is a gateway's report about the services behind it.
+    pub(crate) fn is_of_gateway(&self) -> bool {
+        matches!(self, Finding::Pattern(pattern) if matches!(pattern.source, PatternSource::Access | PatternSource::Upstream))
+    }
+
+    /// Whether two findings are about the same kind of trouble in the same place, apart from their times.
+    pub(crate) fn is_same_as(&self, other: &Finding) -> bool {
+        match (self, other) {
+            (Finding::Fault(ours), Finding::Fault(other)) => {
+                let subjects = [DetailKind::Instances, DetailKind::Messages]
+                    .into_iter()
+                    .find_map(|kind| ours.detail(kind).zip(other.detail(kind)));
+                ours.location() == other.location()
+                    && ours.shares_operation(other)
+                    && ours.shares_cause(other)
+                    && subjects.is_none_or(|(ours, other)| ours.names.iter().any(|name| other.names.contains(name)))
+            }
+            // A pattern changes as more shapes join it.
+            (Finding::Pattern(ours), Finding::Pattern(other)) => {
+                ours.service == other.service && (ours.pattern == other.pattern || ours.since == other.since)
+            }
+            (Finding::Fault(_), Finding::Pattern(_)) | (Finding::Pattern(_), Finding::Fault(_)) => false,
+        }
+    }
+
+    /// Whether `later` is this trouble again, after a pause. Another set of routes, step, statement or version is another cause.
+    pub(crate) fn is_repeated_by(&self, later: &Finding) -> bool {
+        let Some((ours, other)) = self.fault().zip(later.fault()) else { return self.is_same_as(later) };
+        let shared = ours.operations.iter().filter(|name| other.operations.contains(name)).count();
+        let is_call = ours.called.is_some() || ours.caller.is_some();
+        let has_same_work = is_call || are_similar(shared, ours.operations.len().max(other.operations.len()));
+        let has_same_statement =
+            ours.statement.as_ref().zip(other.statement.as_ref()).is_none_or(|(ours, other)| ours == other);
+        let [own_detail, other_detail] = [ours, other].map(|fault| fault.detail.as_ref().map(|detail| detail.kind));
+        let is_new_version = other.release.as_ref().is_some_and(|release| release.time > ours.since);
+        self.is_same_as(later)
+            && has_same_work
+            && has_same_statement
+            && own_detail == other_detail
+            && ours.is_unanswered() == other.is_unanswered()
+            && !is_new_version
+    }
+
     /// How urgent it is by itself.
     pub fn severity(&self) -> Severity {
         let fault = match self {
@@ -148,23 +262,39 @@ impl Finding {
             Finding::Fault(fault) => fault,
         };
         let value = fault.detail.as_ref().map_or(0.0, |detail| detail.value);
+        let lasts = fault.counted.end.since(fault.since);
         match fault.kind {
+            // The attempts at one message are many spans, and yet all other messages are fine.
+            FaultKind::Failure if fault.detail(DetailKind::Messages).is_some() => Severity::Warning,
             FaultKind::Failure
-                if fault.during.affected as f64 >= CRITICAL_SHARE * fault.during.stats.requests as f64 =>
+                if fault.during.affected as f64 >= CRITICAL_SHARE * fault.during.stats.requests.max(1) as f64 =>
             {
                 Severity::Critical
             }
-            FaultKind::Silence | FaultKind::Backlog | FaultKind::Down => Severity::Critical,
+            FaultKind::Silence | FaultKind::Backlog | FaultKind::Down | FaultKind::Instance | FaultKind::Unsettled => {
+                Severity::Critical
+            }
             // Any deployment or feature flag changes what requests do.
             FaultKind::Missing => Severity::Info,
-            FaultKind::Cpu if value < FULL_SHARE || fault.counted.end.since(fault.since) < CPU_LASTS => Severity::Info,
+            FaultKind::Cpu if value < FULL_SHARE || lasts < CPU_LASTS => Severity::Info,
+            FaultKind::Delay if is_unnoticed(fault) => Severity::Info,
+            FaultKind::Heap | FaultKind::Gc | FaultKind::Pool | FaultKind::Workers if lasts < BUSY_LASTS => {
+                Severity::Info
+            }
+            // Threads have no known limit, and a pool of them grows with the load.
+            FaultKind::Threads => Severity::Info,
             FaultKind::Failure
             | FaultKind::Delay
             | FaultKind::Refusals
             | FaultKind::Wait
             | FaultKind::Traffic
             | FaultKind::Cpu
-            | FaultKind::Memory => Severity::Warning,
+            | FaultKind::Memory
+            | FaultKind::Heap
+            | FaultKind::Gc
+            | FaultKind::Pool
+            | FaultKind::Workers
+            | FaultKind::DeadLetters => Severity::Warning,
         }
     }
 
@@ -196,13 +326,28 @@ impl Finding {
             FaultKind::Refusals => additional / 2.0,
             FaultKind::Wait => spans / 2.0,
             FaultKind::Missing => spans * (usual - value) / 2.0,
-            FaultKind::Silence => lost,
+            FaultKind::Silence | FaultKind::Instance => lost,
             FaultKind::Traffic => lost / 10.0,
-            FaultKind::Backlog => value,
+            FaultKind::Backlog | FaultKind::DeadLetters | FaultKind::Unsettled | FaultKind::Pool => value,
+            FaultKind::Threads => 0.0,
             // A target may send no spans at all, so each minute counts as at least ten requests.
-            FaultKind::Down | FaultKind::Cpu | FaultKind::Memory => spans.max(length_seconds(fault.counted) / 6.0),
+            FaultKind::Down
+            | FaultKind::Cpu
+            | FaultKind::Memory
+            | FaultKind::Heap
+            | FaultKind::Gc
+            | FaultKind::Workers => spans.max(length_seconds(fault.counted) / 6.0),
         }
     }
+}
+
+/// Whether quick requests are only slightly slower, for no known reason, as they are while a new JVM warms up.
+fn is_unnoticed(fault: &Fault) -> bool {
+    let medians = fault.during.stats.p50_nanos.zip(fault.before.stats.p50_nanos);
+    fault.called.is_none()
+        && fault.detail.is_none()
+        && fault.slow_nanos.is_some_and(|slow| slow < 2 * NOTICED_NANOS)
+        && medians.is_some_and(|(now, before)| now - before < NOTICED_NANOS)
 }
 
 /// Returns the length of a range in seconds, at least 1 so that it can be a divisor.

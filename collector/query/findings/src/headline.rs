@@ -1,4 +1,4 @@
-//! A finding as one line of English, without its times. The web UI has its own words for the same facts.
+//! A finding as one line of English, without its times, and in the past tense once it has ended. The web UI has its own words for the same facts.
 //!
 //! Always true: each number in a headline is a figure of its finding that a search or a PromQL query gives. Figures from the
 //! sample are left out.
@@ -35,16 +35,18 @@ impl Fault {
         let work = self.work();
         let names = self.detail.as_ref().map_or_else(String::new, |detail| listed(&detail.names));
         let value = self.detail.as_ref().map_or(0.0, |detail| detail.value);
+        let usual = self.detail.as_ref().map_or(0.0, |detail| detail.before);
         let queue = self.called.as_ref().map(|queue| &queue.name);
         let what = match self.kind {
-            FaultKind::Failure if self.detail(DetailKind::Exception).is_some() => {
-                format!("{} in {work} ({names})", self.format_affected("errors"))
+            FaultKind::Failure => self.failure(&work, &names),
+            FaultKind::Delay if self.detail(DetailKind::Frequent).is_some() => {
+                format!("{work} slow ({}): {names} {} more often", self.durations(), self.tense("runs", "ran"))
             }
-            FaultKind::Failure => format!("{} in {work}", self.format_affected("errors")),
             FaultKind::Delay => format!("{work} slow ({})", self.durations()),
             FaultKind::Refusals => format!("{} in {work} (status {names})", self.format_affected("refused")),
             FaultKind::Wait => {
-                format!("messages{} wait long for it", queue.map_or_else(String::new, |name| format!(" in {name}")))
+                let place = queue.map_or_else(String::new, |name| format!(" in {name}"));
+                format!("messages{place} {} long for it", self.tense("wait", "waited"))
             }
             FaultKind::Missing if self.detail(DetailKind::MissingLines).is_some() => {
                 let first = self
@@ -55,7 +57,7 @@ impl Fault {
                     .map_or("", |line| line.lines().next().unwrap_or(""));
                 format!("{work} stopped logging \"{first}\"")
             }
-            FaultKind::Missing => format!("{work} skips {names}"),
+            FaultKind::Missing => format!("{work} {} {names}", self.tense("skips", "skipped")),
             FaultKind::Silence => {
                 let handled = queue.map_or_else(|| "no requests".to_owned(), |name| format!("no messages from {name}"));
                 let sent = self.detail(DetailKind::Sent).map_or_else(String::new, |_| format!("; {value} sent to it"));
@@ -66,12 +68,72 @@ impl Fault {
                 let before = per_minute(self.before.affected, self.baseline);
                 format!("traffic fell to {now:.1} requests a minute, was {before:.1}")
             }
-            FaultKind::Backlog => format!("{value} messages waiting in {names}"),
-            FaultKind::Down => format!("{names} cannot be scraped"),
+            FaultKind::Backlog => format!("{value} messages {} in {names}", self.tense("waiting", "were waiting")),
+            FaultKind::Down => format!("{names} {} be scraped", self.tense("cannot", "could not")),
             FaultKind::Cpu => format!("CPU at {} of its limit in {names}", percent(value)),
             FaultKind::Memory => format!("memory at {} of its limit in {names}", percent(value)),
+            FaultKind::Heap => format!("heap at {} of its limit after garbage collection in {names}", percent(value)),
+            FaultKind::Gc => format!("{} of the time spent in garbage collection in {names}", percent(value)),
+            FaultKind::Pool => format!("connection pool exhausted in {names}, with {value:.0} waiting"),
+            FaultKind::Threads => format!("{value:.0} threads in {names}, was {usual:.0}"),
+            FaultKind::Workers => format!("request threads {} busy in {names}", percent(value)),
+            FaultKind::Instance => format!("{value} of {usual} instances stopped ({names})"),
+            FaultKind::DeadLetters => match self.dead_letter() {
+                Some(id) => self.with_reason(format!("message {id} from {names} became a dead letter")),
+                None if value < 2.0 => format!("a message from {names} became a dead letter"),
+                None => format!("{value} messages from {names} became dead letters within two minutes"),
+            },
+            FaultKind::Unsettled => {
+                format!("no message from {names} acknowledged, and {value} redelivered within a minute")
+            }
         };
         format!("{}: {what}", self.service)
+    }
+
+    /// What its headline has no room for, one fact a line.
+    pub fn remarks(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        if let Some(step) = self.detail(DetailKind::Frequent) {
+            let verb = self.tense("runs", "ran");
+            lines.push(format!(
+                "the step {verb} in {} of sampled requests, was {}",
+                percent(step.value),
+                percent(step.before)
+            ));
+        }
+        if self.is_unanswered() {
+            lines.extend(self.error.as_ref().map(|error| format!("{} got {error}", self.reporter())));
+        }
+        lines.extend(self.statement.as_ref().map(|statement| format!("statement: {statement}")));
+        lines
+    }
+
+    /// Leads with the reason, since pagers and chats cut a long line.
+    fn failure(&self, work: &str, names: &str) -> String {
+        let figures = format!("{} in {work}", self.format_affected("errors"));
+        let reason = if self.detail(DetailKind::Messages).is_some() {
+            return self.with_reason(format!("message {names} {} failing in {work}", self.tense("keeps", "kept")));
+        } else if self.detail(DetailKind::ExpiredLeases).is_some() {
+            self.tense("leases expire before messages are settled", "leases expired before messages were settled")
+        } else if self.is_unanswered() {
+            self.tense("does not answer", "did not answer")
+        } else if let Some(error) = &self.error {
+            error
+        } else {
+            return figures;
+        };
+        format!("{reason} — {figures}")
+    }
+
+    fn with_reason(&self, what: String) -> String {
+        match &self.error {
+            Some(error) => format!("{what} — {error}"),
+            None => what,
+        }
+    }
+
+    fn tense(&self, ongoing: &'static str, ended: &'static str) -> &'static str {
+        if self.until.is_none() { ongoing } else { ended }
     }
 
     /// Writes the affected spans as a share, or as a count if uneven sampling would distort the share.

@@ -1,16 +1,16 @@
-//! Joins findings that begin together on one path into an incident with one suspect, and ranks incidents by their harm.
+//! Joins related findings into an incident with one suspect, and ranks incidents by their harm.
 //!
-//! Findings are on one path if they hit the same sampled traces. In those traces the cause comes first: a service logs its error
-//! before its caller fails, and is slow before its caller gives up. Findings without traces are related by their services.
+//! Always true:
+//! - a symptom never joins two faults, and never moves the start of its incident far back;
+//! - trouble after an incident was closed is not part of it.
 //!
-//! Start at [`incidents`].
+//! Start at [`group`] and [`rank`]. [`super::related`] decides which findings are related.
 
-use crate::fault::{DetailKind, Fault, FaultKind, begin_together};
-use crate::finding::{Finding, NewPattern, Severity};
-use crate::operations::Operation;
-use crate::sample::{Sample, SampledSpan};
-use basics::{TextHash, Timestamp};
-use std::collections::{BTreeSet, HashMap, HashSet};
+use crate::fault::{DetailKind, FaultKind, begin_together, distance};
+use crate::finding::{Finding, PatternSource, Severity};
+use crate::related::{AFTERMATH, RelatedFinding, active_time};
+use basics::Timestamp;
+use model::TimeRange;
 
 /// Findings with one cause.
 #[derive(Debug, Clone, PartialEq)]
@@ -35,210 +35,24 @@ pub struct Incident {
     pub affects: Vec<Box<str>>,
 }
 
-/// A finding, with what relates it to others.
-#[derive(Debug)]
-pub(crate) struct RelatedFinding {
-    pub(crate) finding: Finding,
-    /// The sampled traces that it hits, each with the earliest time at which it shows there.
-    hits: HashMap<u64, i64, TextHash>,
-}
-
-impl From<Finding> for RelatedFinding {
-    fn from(finding: Finding) -> RelatedFinding {
-        RelatedFinding { finding, hits: HashMap::default() }
-    }
-}
-
-impl From<Fault> for RelatedFinding {
-    fn from(fault: Fault) -> RelatedFinding {
-        Finding::Fault(Box::new(fault)).into()
-    }
-}
-
-impl RelatedFinding {
-    /// A finding with its traces, each with a time at which it shows there.
-    pub(crate) fn hitting(finding: Finding, hits: impl Iterator<Item = (u64, i64)>) -> RelatedFinding {
-        let mut found = RelatedFinding::from(finding);
-        for (trace, time) in hits {
-            _ = found.hits.entry(trace).and_modify(|known| *known = time.min(*known)).or_insert(time);
-        }
-        found
-    }
-
-    /// A fault with its bad spans. A failure shows at the end of its span, and a delay as soon as the span is slow.
-    pub(crate) fn from_spans(
-        fault: Fault,
-        sample: &Sample,
-        operations: &BTreeSet<Operation>,
-        is_bad: &dyn Fn(usize) -> bool,
-    ) -> RelatedFinding {
-        let slow = if fault.kind == FaultKind::Delay { fault.slow_nanos } else { None };
-        let spans = operations.iter().flat_map(|operation| sample.spans(operation, fault.counted));
-        let hit = |span: &SampledSpan| (span.trace(), slow.map_or(span.end(), |slow| span.start.saturating_add(slow)));
-        let hits: Vec<(u64, i64)> = spans.filter(|at| is_bad(**at)).map(|at| hit(&sample.spans[*at])).collect();
-        RelatedFinding::hitting(Finding::Fault(Box::new(fault)), hits.into_iter())
-    }
-
-    /// A fault that shows at the end of these requests.
-    pub(crate) fn from_requests<'a>(fault: Fault, requests: impl Iterator<Item = &'a SampledSpan>) -> RelatedFinding {
-        RelatedFinding::hitting(Finding::Fault(Box::new(fault)), requests.map(|span| (span.trace(), span.end())))
-    }
-
-    /// A pattern with the keys of its shapes.
-    pub(crate) fn from_lines(pattern: NewPattern, sample: &Sample, shapes: &HashSet<u64>) -> RelatedFinding {
-        let times = pattern.counted;
-        let service = pattern.service.clone();
-        let lines = sample.lines.iter().filter(|line| {
-            line.trouble.is_some_and(|shape| shapes.contains(&shape)) && times.contains(Timestamp(line.time))
-        });
-        let spans = lines.filter_map(|line| Some((sample.span_with(line.span_key)?, line.time)));
-        let hits = spans
-            .filter(|(at, _)| sample.operation(*at).service == service)
-            .map(|(at, time)| (sample.spans[at].trace(), time));
-        RelatedFinding::hitting(Finding::Pattern(Box::new(pattern)), hits)
-    }
-
-    /// Whether it shows in a sampled trace.
-    pub(crate) fn hits_trace(&self, trace: u64) -> bool {
-        self.hits.contains_key(&trace)
-    }
-
-    /// Another finding that hits the same traces.
-    pub(crate) fn with(self, finding: Finding) -> RelatedFinding {
-        RelatedFinding { finding, ..self }
-    }
-
-    pub(crate) fn fault(&self) -> Option<&Fault> {
-        self.finding.fault()
-    }
-
-    pub(crate) fn pattern(&self) -> Option<&NewPattern> {
-        match &self.finding {
-            Finding::Fault(_) => None,
-            Finding::Pattern(pattern) => Some(pattern),
-        }
-    }
-
-    fn kind(&self) -> Option<FaultKind> {
-        self.fault().map(|fault| fault.kind)
-    }
-
-    fn is_saturation(&self) -> bool {
-        matches!(self.kind(), Some(FaultKind::Cpu | FaultKind::Memory))
-    }
-
-    /// Whether it may be the reason for another finding.
-    fn explains(&self, other: &RelatedFinding) -> bool {
-        let finding = &self.finding;
-        let others = &other.finding;
-        // A cause must overlap its effect, or end shortly before the effect begins.
-        let overlap = !finding.times().intersect(others.times()).is_empty()
-            || finding.until().is_some_and(|until| begin_together(until, others.since()));
-        // The two must also begin together, except that memory fills long before anything fails. High CPU or memory use
-        // is always treated as a cause, never as an effect.
-        if !overlap
-            || !(begin_together(finding.since(), others.since()) || self.kind() == Some(FaultKind::Memory))
-            || other.is_saturation()
-        {
-            return false;
-        }
-        let is_same_service = finding.service() == others.service();
-        let passes_on =
-            self.fault().is_some_and(|fault| fault.passed_on_by.iter().any(|service| **service == *others.service()));
-        // The pair is (cause, effect), and `None` is a log pattern. The first matching arm decides. Findings from
-        // metrics and findings of absent work have no traces, so the rules for their kinds come before the comparison
-        // of traces.
-        match (self.kind(), other.kind()) {
-            // A saturated or unreachable instance explains any trouble of its service. That includes the slow calls
-            // that the service makes, although their findings may blame the callees.
-            (Some(FaultKind::Cpu | FaultKind::Memory | FaultKind::Down), _) => {
-                is_same_service
-                    || other
-                        .fault()
-                        .is_some_and(|fault| fault.kind == FaultKind::Delay && fault.reporter() == finding.service())
-            }
-            // A drop in traffic causes nothing, and trouble in spans or logs does not explain a failed scrape.
-            (Some(FaultKind::Traffic), _) | (_, Some(FaultKind::Down)) => false,
-            // A backlog is named after its consumer group or queue, which may differ from the name of the service.
-            (Some(FaultKind::Silence), Some(FaultKind::Backlog)) => {
-                is_same_service || reads_queue(self.fault(), other.fault())
-            }
-            // A consumer that has resumed was only late, and the wait of its messages already reports that.
-            (Some(FaultKind::Wait), Some(FaultKind::Silence)) => is_same_service && others.until().is_some(),
-            (_, Some(FaultKind::Backlog)) => is_same_service || reads_queue(self.fault(), other.fault()),
-            // A backlog is an effect rather than a cause. A silence explains no fault other than a backlog.
-            (Some(FaultKind::Backlog), _) | (Some(FaultKind::Silence), Some(_)) => false,
-            (Some(FaultKind::Silence), None) => is_same_service,
-            // Calls that get no response are already attributed to the callee. Its silence is the same outage.
-            (_, Some(FaultKind::Silence)) => {
-                is_same_service && self.fault().is_some_and(|fault| fault.caller.is_some())
-            }
-            // An explained drop in traffic is left out, so a merely informational finding would hide a warning.
-            (Some(FaultKind::Missing), Some(FaultKind::Traffic)) => false,
-            (Some(_), Some(FaultKind::Traffic)) => is_same_service || passes_on,
-            // A warning may be logged in any request, for any reason. Sharing traces with a finding does not make it
-            // the cause, unless that finding is only a missing step.
-            (None, _) if finding.severity() == Severity::Info && other.kind() != Some(FaultKind::Missing) => false,
-            // Without traces to compare, a fault explains the log patterns of its own service, and the findings of the
-            // callers that it affects. A caller's finding about one of its own dependencies has another cause.
-            _ if self.hits.is_empty() || other.hits.is_empty() => {
-                (passes_on && other.fault().is_none_or(|fault| fault.called.is_none()))
-                    || (is_same_service && self.kind().is_some() && other.kind().is_none())
-            }
-            _ => {
-                // The cause must show in at least half of the effect's traces, and come first in most of those. Within
-                // one service the order is not tested, so two findings there may explain each other.
-                let shared = other.hits.iter().filter_map(|(trace, time)| Some((self.hits.get(trace)?, time)));
-                let (count, earlier) = shared.fold((0, 0), |(count, earlier), (ours, others)| {
-                    (count + 1, earlier + usize::from(ours <= others))
-                });
-                count * 2 >= other.hits.len() && (earlier * 2 > count || is_same_service)
-            }
-        }
-    }
-
-    /// Whether it may accompany any fault, as the line that a framework logs for each failed request does.
-    fn is_symptom(&self) -> bool {
-        matches!(self.kind(), None | Some(FaultKind::Missing))
-    }
-
-    /// Whether two findings are one incident.
-    fn is_with(&self, other: &RelatedFinding) -> bool {
-        // Two findings may share a cause although neither explains the other: a fault and its part for one attribute
-        // value, several callers of one dependency, or one service as seen by different callers.
-        let is_same_position = self.fault().zip(other.fault()).is_some_and(|(ours, others)| {
-            let is_same_callee =
-                ours.called.is_some() && ours.called == others.called && ours.service != others.service;
-            let is_same_service = ours.service == others.service && (ours.caller.is_some() || others.caller.is_some());
-            ours.refines(others)
-                || others.refines(ours)
-                || (ours.kind == others.kind && (is_same_callee || is_same_service))
-        });
-        self.explains(other)
-            || other.explains(self)
-            || (is_same_position && begin_together(self.finding.since(), other.finding.since()))
-    }
-}
-
-/// Whether a consumer reads the queue of a backlog. Spans name it with its broker.
-fn reads_queue(consumer: Option<&Fault>, backlog: Option<&Fault>) -> bool {
-    let [read, full] = [consumer, backlog].map(|fault| fault.and_then(|fault| fault.called.as_ref()));
-    read.zip(full)
-        .is_some_and(|(read, full)| read.kind == full.kind && read.name.rsplit('/').next() == Some(&full.name))
-}
-
-/// Joins findings into incidents, the most harmful first. The findings come in the same order, the cause of each first.
-///
-/// A finding keeps the incident that it has. Consequences that say nothing new are left out.
-pub(crate) fn incidents(mut found: Vec<RelatedFinding>) -> Vec<(Incident, Vec<Finding>)> {
+/// Sorts findings into one group for each incident. A finding keeps the incident that it has.
+pub(crate) fn group(mut found: Vec<RelatedFinding>) -> Vec<Vec<RelatedFinding>> {
     let mut groups: Vec<Vec<RelatedFinding>> = Vec::new();
     // Faults are grouped before symptoms, so that a symptom can choose among complete groups (decision 0052). Within
     // each class, tracked findings come first, so that new findings meet the incidents that already exist.
-    found.sort_by_key(|related| (related.is_symptom(), related.finding.incident().is_empty()));
+    found.sort_by_key(|related| {
+        (related.finding.is_symptom(), related.finding.incident().is_empty(), related.fault().is_none())
+    });
     for related in found {
         let group = joined(related, &mut groups);
         groups.push(group);
     }
+    groups
+}
+
+/// Makes an incident of each group, the most harmful first. Its findings begin with the cause, and lack the consequences that say
+/// nothing new.
+pub(crate) fn rank(mut groups: Vec<Vec<RelatedFinding>>) -> Vec<(Incident, Vec<Finding>)> {
     // Tracked incidents must keep their ids, so they come first. Only a new incident gets a suffix.
     groups.sort_by_key(|group| tracked_in(group).is_none());
     let mut all: Vec<(Incident, Vec<Finding>)> = Vec::new();
@@ -281,9 +95,19 @@ fn tracked_in(group: &[RelatedFinding]) -> Option<&str> {
 /// one that has most of its traces.
 fn joined(found: RelatedFinding, groups: &mut Vec<Vec<RelatedFinding>>) -> Vec<RelatedFinding> {
     // The order decides where a symptom goes, because it joins only the first matching group that has a fault. Its own
-    // tracked incident is tried first, then the groups that share the most traces with it.
+    // tracked incident is tried first, then the faults that account for its latest records, by shared traces and by start.
+    let time = found.finding.active_time();
     groups.sort_by_cached_key(|group| {
-        (tracked_in(group) != Some(found.finding.incident()), std::cmp::Reverse(count_shared_traces(&found, group)))
+        let faults = fault_time(group).unwrap_or(time);
+        let is_outlasted = faults.end.saturating_add(AFTERMATH / 2) < time.end;
+        let is_mild = group.iter().all(|member| member.finding.severity() < Severity::Critical);
+        (
+            tracked_in(group) != Some(found.finding.incident()),
+            is_outlasted,
+            std::cmp::Reverse(count_shared_traces(&found, group)),
+            is_mild && found.finding.is_of_gateway(),
+            distance(faults.start, time.start),
+        )
     });
     let mut group = vec![found];
     for other in std::mem::take(groups) {
@@ -292,30 +116,60 @@ fn joined(found: RelatedFinding, groups: &mut Vec<Vec<RelatedFinding>>) -> Vec<R
             (Some(ours), Some(others)) => ours == others,
             // A framework logs the same line for every failed request. If that line could link two faults, one outage
             // would absorb all the others, and they would never be notified.
-            _ if group[0].is_symptom() && has_fault(&group) && has_fault(&other) => false,
-            _ => other.iter().any(|known| known.is_with(&group[0])),
+            _ if group[0].finding.is_symptom() && has_fault(&group) && has_fault(&other) => false,
+            _ if outlasts_closing(&group, &other) || outlasts_closing(&other, &group) => false,
+            _ => other.iter().any(|known| may_join(&group[0], known)),
         };
         if is_one { group.extend(other) } else { groups.push(other) }
     }
     group
 }
 
+fn may_join(found: &RelatedFinding, known: &RelatedFinding) -> bool {
+    // A symptom that is an incident already would keep every later fault that it fits from being notified.
+    let is_incident = found.finding.is_symptom() && !found.finding.incident().is_empty();
+    (!is_incident || begin_together(found.finding.since(), known.finding.since())) && known.is_with(found)
+}
+
+/// Whether a group has had trouble since the incident of another was closed.
+fn outlasts_closing(group: &[RelatedFinding], other: &[RelatedFinding]) -> bool {
+    let Some(closed) = other.iter().find_map(|member| member.closed) else { return false };
+    group.iter().any(|member| member.finding.active_time().end > closed)
+}
+
+/// The time of the members that are more than symptoms; `None` without any.
+pub(crate) fn fault_time(group: &[RelatedFinding]) -> Option<TimeRange> {
+    active_time(group.iter().map(|member| &member.finding).filter(|finding| !finding.is_symptom()))
+}
+
 /// Counts the traces of `found` that the group also affects.
 fn count_shared_traces(found: &RelatedFinding, group: &[RelatedFinding]) -> usize {
-    found.hits.keys().filter(|trace| group.iter().any(|member| member.hits.contains_key(trace))).count()
+    found
+        .hits
+        .keys()
+        .filter(|trace| {
+            group
+                .iter()
+                .any(|member| !member.finding.is_symptom() && !member.is_delay() && member.hits.contains_key(trace))
+        })
+        .count()
 }
 
 /// Whether some member is more than a symptom.
 fn has_fault(group: &[RelatedFinding]) -> bool {
-    group.iter().any(|member| !member.is_symptom())
+    group.iter().any(|member| !member.finding.is_symptom())
 }
 
-fn incident(group: Vec<RelatedFinding>) -> (Incident, Vec<Finding>) {
+fn incident(mut group: Vec<RelatedFinding>) -> (Incident, Vec<Finding>) {
+    add_logged_errors(&mut group);
+    let earliest = fault_time(&group).map_or(Timestamp::MIN, |faults| faults.start.saturating_sub(AFTERMATH));
     let id = tracked_in(&group).map(str::to_owned);
     // Rank the findings, with harm as the tie-breaker. The service of the first one is the suspect.
     let ranks: Vec<_> = group
         .iter()
-        .map(|member| (is_redundant(&group, member), is_explained(&group, member, true), cause_rank(member)))
+        .map(|member| {
+            (is_redundant(&group, member), !is_poison(member) && is_explained(&group, member, true), cause_rank(member))
+        })
         .collect();
     let mut ranked: Vec<_> = ranks.into_iter().zip(group).map(|(rank, member)| (rank, member.finding)).collect();
     ranked.sort_by(|(left, own), (right, others)| left.cmp(right).then(others.harm().total_cmp(&own.harm())));
@@ -340,7 +194,11 @@ fn incident(group: Vec<RelatedFinding>) -> (Incident, Vec<Finding>) {
     }
     // The sort is stable: the suspect's findings move to the front, and the cause stays first.
     findings.sort_by_key(|finding| *finding.service() != *service);
-    let since = findings.iter().map(Finding::since).min().unwrap_or(Timestamp::MIN);
+    let since = findings
+        .iter()
+        .map(Finding::since)
+        .filter(|since| *since >= earliest)
+        .fold(findings[0].since(), Timestamp::min);
     let id = id.unwrap_or_else(|| format!("{service}-{}", since.0.div_euclid(1_000_000_000)));
     let incident = Incident {
         severity: findings.iter().map(Finding::severity).max().unwrap_or(Severity::Info),
@@ -356,11 +214,47 @@ fn incident(group: Vec<RelatedFinding>) -> (Incident, Vec<Finding>) {
     (incident, findings)
 }
 
+/// Gives failures the exception that is logged for them. A handler that turns it into a response leaves none in the span.
+fn add_logged_errors(group: &mut [RelatedFinding]) {
+    for index in 0..group.len() {
+        let failure = &group[index];
+        let logged = group
+            .iter()
+            .filter(|other| {
+                other.finding.service() == failure.finding.service() && other.finding.begins_with(&failure.finding)
+            })
+            .filter(|other| {
+                other.hits.keys().filter(|trace| failure.hits_trace(**trace)).count() * 2
+                    > other.hits.len().max(failure.hits.len())
+            })
+            .find_map(|other| other.pattern().filter(|pattern| pattern.source == PatternSource::Exception));
+        let error: Option<Box<str>> = logged.map(|pattern| pattern.message.as_str().into());
+        if let Finding::Fault(fault) = &mut group[index].finding
+            && fault.kind == FaultKind::Failure
+            && fault.error.is_none()
+        {
+            fault.error = error;
+        }
+    }
+}
+
+/// Whether it is about single messages that cannot be processed.
+fn is_poison(found: &RelatedFinding) -> bool {
+    found.has_detail(DetailKind::Messages) || found.fault().is_some_and(|fault| fault.dead_letter().is_some())
+}
+
 /// Find the consequences that add nothing to their cause.
 fn is_redundant(group: &[RelatedFinding], found: &RelatedFinding) -> bool {
     match found.kind() {
         // A tracked finding stays in the result until its recovery is seen.
         _ if !found.finding.incident().is_empty() => false,
+        // The share of calls that the attempts at one message make fail says nothing about the callee.
+        Some(FaultKind::Failure) if !is_poison(found) && !found.hits.is_empty() => {
+            group.iter().any(|other| is_poison(other) && found.hits.keys().all(|trace| other.hits_trace(*trace)))
+        }
+        Some(FaultKind::Delay) if found.has_detail(DetailKind::Span) => {
+            group.iter().any(|other| other.has_detail(DetailKind::Frequent) && other.finding.is_same_as(&found.finding))
+        }
         Some(FaultKind::Missing) => {
             // Work that fails or is slow logs other lines than it did.
             let is_of_lines = found.fault().is_some_and(|fault| fault.detail(DetailKind::MissingLines).is_some());
@@ -382,15 +276,29 @@ fn troubles_same_service(found: &RelatedFinding, other: &RelatedFinding) -> bool
 
 /// Ranks a finding by how much its kind says about the cause; 0 says most.
 ///
-/// Among equally unexplained findings, the kind that is nearest to a cause ranks first: a saturated resource, then
-/// other faults, log patterns and missing steps. Backlogs and drops in traffic are usually effects.
+/// Among equally unexplained findings, the kind that is nearest to a cause ranks first. The state of queues and pools, and drops in
+/// traffic, are usually effects.
 fn cause_rank(found: &RelatedFinding) -> u8 {
-    match found.kind() {
-        Some(FaultKind::Cpu | FaultKind::Memory) => 0,
-        Some(FaultKind::Backlog | FaultKind::Traffic) => 4,
-        Some(FaultKind::Missing) => 3,
-        None => 2,
-        Some(_) => 1,
+    let Some(fault) = found.fault() else { return if found.finding.is_of_gateway() { 10 } else { 6 } };
+    match fault.kind {
+        FaultKind::DeadLetters if is_poison(found) => 0,
+        FaultKind::Heap | FaultKind::Memory => 0,
+        FaultKind::Cpu | FaultKind::Gc => 1,
+        FaultKind::Instance => 2,
+        FaultKind::Failure
+            if is_poison(found) || fault.is_unanswered() || found.has_detail(DetailKind::ExpiredLeases) =>
+        {
+            2
+        }
+        // The consumer's own spans say more.
+        FaultKind::Failure | FaultKind::Delay if found.is_delivery => 5,
+        FaultKind::Delay if found.has_detail(DetailKind::Frequent) => 3,
+        FaultKind::Failure if found.finding.severity() == Severity::Critical => 3,
+        FaultKind::Failure | FaultKind::Delay | FaultKind::Refusals | FaultKind::Silence | FaultKind::Down => 4,
+        FaultKind::Wait | FaultKind::Unsettled => 5,
+        FaultKind::Pool | FaultKind::Workers | FaultKind::DeadLetters => 7,
+        FaultKind::Missing => 8,
+        FaultKind::Backlog | FaultKind::Traffic | FaultKind::Threads => 9,
     }
 }
 

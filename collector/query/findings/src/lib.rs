@@ -5,18 +5,22 @@
 //! there are no findings of that kind, and the result says why.
 //!
 //! The courses of all [`operations`] and a [`sample`] of whole traces are read first. From them come:
-//! - [`faults`]: work that fails or is slow, at its origin, also where that began [`earlier`];
-//! - [`outcomes`]: new exceptions, and jumps in client errors;
-//! - [`stops`], [`waits`] and [`steps`]: work that has stopped, waits in a queue, or is skipped.
+//! - [`faults`]: work that fails or is slow, at its origin and by its [`cause`], also where that began [`earlier`];
+//! - [`refusals`]: jumps in client errors;
+//! - [`stops`], [`instances`], [`waits`] and [`steps`]: work that has stopped, waits in a queue, or has become rare or frequent.
 //!
 //! [`readings`] come from metrics, [`messages`] from logs, and [`new_exceptions`] and [`releases`] from both logs and spans. The
-//! [`tracked`] findings are added, and all are joined into [`incidents`]. All this is done [`by_environment`].
+//! [`tracked`] findings are added, and all are joined into [`incidents`] and counted over their own [`periods`]. All this is
+//! done [`by_environment`].
 //!
-//! Start at [`findings`] and [`detection`]. [`episodes`] explains how an episode is told from chance.
+//! Start at [`findings`] and [`detection`]. [`episodes`] explains how an episode is told from chance, and [`cache`] why a
+//! search reads little that an earlier one has read.
 
 mod bursts;
 mod by_environment;
+mod cache;
 mod candidates;
+mod cause;
 mod context;
 mod described;
 mod detection;
@@ -27,8 +31,10 @@ mod evidence;
 mod fault;
 mod faults;
 mod finding;
+mod gateways;
 mod headline;
 mod incidents;
+mod instances;
 mod life;
 mod measured;
 mod messages;
@@ -36,8 +42,11 @@ mod new_exceptions;
 mod observations;
 mod operations;
 mod origin;
-mod outcomes;
+mod periods;
 mod readings;
+mod recent;
+mod refusals;
+mod related;
 mod releases;
 mod request;
 mod result;
@@ -46,6 +55,8 @@ mod shared;
 mod sources;
 mod steps;
 mod stops;
+mod stretches;
+mod subscriptions;
 mod time_spent;
 mod tracked;
 mod tracked_incident;
@@ -53,16 +64,18 @@ mod values;
 mod waits;
 
 pub use by_environment::findings;
+pub use cache::{FindingsCache, TenantCache};
 pub use fault::{CallTarget, Caller, Detail, DetailKind, Fault, FaultKind, FaultStats, Only};
-pub use finding::{Finding, NewPattern, Severity};
+pub use finding::{Finding, NewPattern, PatternSource, Severity};
 pub use incidents::Incident;
 pub use life::Watcher;
+pub use recent::{RecentFindings, recent_findings};
 pub use releases::Release;
 pub use request::FindingsRequest;
 pub use result::FindingsResult;
 pub use shared::SharedValue;
 pub use sources::{FindingsSources, Watch};
-pub use tracked_incident::TrackedIncident;
+pub use tracked_incident::{Notice, TrackedIncident};
 
 #[cfg(test)]
 mod tests;

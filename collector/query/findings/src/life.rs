@@ -2,17 +2,20 @@
 //!
 //! Always true:
 //! - a result that was cut short changes nothing in the environments that it has not finished;
-//! - trouble that comes back soon opens the same incident again, which then needs a longer calm to close.
+//! - trouble that comes back soon opens the same incident again, with its new start and figures;
+//! - an incident is sent again only when it gets more severe or clearly worse, or gets a suspect that it has not had.
 //!
 //! Start at [`Watcher::advance`].
 
 use crate::by_environment::unmarked_id;
+use crate::context::QUIET_MIN;
 use crate::fault::FaultKind;
 use crate::finding::{Finding, Severity};
 use crate::incidents::Incident;
+use crate::related::AFTERMATH;
 use crate::result::FindingsResult;
 use crate::stops::SILENCE_MIN;
-use crate::tracked_incident::TrackedIncident;
+use crate::tracked_incident::{Notice, TrackedIncident};
 use basics::Timestamp;
 use model::Environment;
 use std::time::Duration;
@@ -32,11 +35,18 @@ const CLOSED_MAX: usize = 100;
 /// Most findings of an incident that are tracked.
 const FINDINGS_MAX: usize = 8;
 
+/// Most times that an open incident is sent again, other than for its severity.
+const NOTICES_MAX: usize = 5;
+/// A log pattern waits this long for the fault behind it, so that the first notification has the right suspect and severity. A
+/// gateway's waits until a stopped instance or service can be told.
+const PATTERN_WAITS: Duration = Duration::from_secs(30);
+const GATEWAY_WAITS: Duration = Duration::from_secs(75);
+
 /// Remembers what the last look at a tenant has seen.
 #[derive(Debug, Default)]
 pub struct Watcher {
-    /// The findings of incidents that are not open yet.
-    pending: Vec<(Option<Environment>, Finding)>,
+    /// The findings of incidents that are not open yet, each with the time at which its incident was first seen.
+    pending: Vec<(Option<Environment>, Finding, Timestamp)>,
 }
 
 impl Watcher {
@@ -69,6 +79,8 @@ impl Watcher {
         for incident in ended.into_iter().chain(ongoing) {
             let mut findings = result.findings(incident);
             findings.retain(|finding| finding.id() == incident.finding || is_tracked(finding));
+            // The limit must not cut a finding whose recovery is awaited in favour of a symptom.
+            findings.sort_by_key(|finding| finding.id() != incident.finding && finding.is_symptom());
             findings.truncate(FINDINGS_MAX);
             // The example record is not part of the stored form. Each check fetches it again.
             for finding in &mut findings {
@@ -76,17 +88,31 @@ impl Watcher {
                     pattern.record = None;
                 }
             }
-            let is_urgent = findings.iter().any(|finding| is_urgent(finding) && !may_be_late(finding, &all, now));
-            let mut seen = pending.iter().filter(|(environment, _)| *environment == incident.environment);
+            let is_urgent = findings
+                .iter()
+                .any(|finding| is_urgent(finding) && !may_be_late(finding, &all, now) && !is_stale(finding, &all, now));
+            let first_seen = pending
+                .iter()
+                .filter(|(environment, seen, _)| {
+                    *environment == incident.environment && findings.iter().any(|finding| confirms(finding, seen))
+                })
+                .map(|(.., time)| *time)
+                .min();
             let index = all.iter().position(|known| known.id == incident.id);
             // An open incident is updated. Any other needs two consecutive checks, so that a blip or a late export
             // notifies no one.
             if let Some(open) = index.map(|index| &mut all[index]).filter(|known| known.closed.is_none()) {
                 open.update(findings, now);
-            } else if is_urgent && seen.any(|(_, seen)| findings.iter().any(|finding| confirms(finding, seen))) {
+            } else if is_urgent
+                && first_seen.is_some_and(|seen| findings.iter().any(|finding| is_due(finding, seen, now)))
+            {
                 open(&mut all, incident, findings, now);
             } else if is_urgent {
-                self.pending.extend(findings.into_iter().map(|finding| (incident.environment.clone(), finding)));
+                self.pending.extend(
+                    findings
+                        .into_iter()
+                        .map(|finding| (incident.environment.clone(), finding, first_seen.unwrap_or(now))),
+                );
             }
         }
         all.retain(|known| known.closed.is_none_or(|closed| now.since(closed) < CLOSED_KEPT));
@@ -98,16 +124,38 @@ impl Watcher {
 
 /// Warnings and missing steps that only accompany an incident do not keep it open.
 fn is_tracked(finding: &Finding) -> bool {
-    finding.severity() > Severity::Info || finding.fault().is_some_and(|fault| fault.kind == FaultKind::Cpu)
+    finding.severity() > Severity::Info
+        || finding.fault().is_some_and(|fault| fault.kind.is_saturation() || fault.kind.is_congestion())
 }
 
 fn is_urgent(finding: &Finding) -> bool {
     finding.until().is_none() && finding.severity() > Severity::Info
 }
 
+/// Whether a finding may open an incident, or should wait for its cause to show.
+fn is_due(finding: &Finding, first_seen: Timestamp, now: Timestamp) -> bool {
+    let has_waited = match finding {
+        Finding::Fault(_) => true,
+        // A gateway always logs a few errors, so its start may be that of a stray one.
+        Finding::Pattern(_) if finding.is_of_gateway() => now.since(first_seen) >= GATEWAY_WAITS,
+        Finding::Pattern(pattern) => now.since(pattern.since) >= PATTERN_WAITS,
+    };
+    is_urgent(finding) && has_waited
+}
+
+/// Whether a finding has shown nothing for minutes, or since an incident that had it was closed.
+fn is_stale(finding: &Finding, all: &[TrackedIncident], now: Timestamp) -> bool {
+    now.since(finding.active_time().end) > QUIET_MIN
+        || all.iter().any(|known| {
+            known.closed.is_some_and(|closed| finding.active_time().end <= closed)
+                && (known.id == finding.incident() || known.findings.iter().any(|old| old.is_same_as(finding)))
+        })
+}
+
 /// A sender whose spans always come late seems silent at each look, but each time since another moment.
 fn confirms(finding: &Finding, seen: &Finding) -> bool {
-    let is_silence = finding.fault().is_some_and(|fault| fault.kind == FaultKind::Silence);
+    let is_silence =
+        finding.fault().is_some_and(|fault| matches!(fault.kind, FaultKind::Silence | FaultKind::Instance));
     is_urgent(finding) && finding.is_same_as(seen) && (!is_silence || finding.since() == seen.since())
 }
 
@@ -160,19 +208,29 @@ fn open(all: &mut Vec<TrackedIncident>, incident: &Incident, mut findings: Vec<F
         is_dismissed: false,
         recurrences,
         findings,
+        earlier_notices: Vec::new(),
     });
 }
 
 /// Whether the incident is `known` itself, or repeats it soon after it closed.
 ///
-/// Trouble that returns has a new start, and may therefore have a new id. It is recognised by its findings, and
+/// Trouble that returns has a new start, and may therefore have a new id. It is recognised by its cause, and
 /// takes over the earlier id.
 fn is_recurrence(incident: &Incident, findings: &[Finding], now: Timestamp, known: &TrackedIncident) -> bool {
     let is_recent = !known.is_dismissed && known.closed.is_some_and(|closed| now.since(closed) < RECURRENCE);
     known.id == incident.id
         || (is_recent
             && known.environment == incident.environment
-            && known.findings.iter().any(|old| findings.iter().any(|finding| finding.is_same_as(old))))
+            && known.findings.first().zip(findings.first()).is_some_and(|(old, cause)| old.is_repeated_by(cause)))
+}
+
+/// A poison message needs a person once its retries have ended.
+fn has_dead_letter(findings: &[Finding]) -> bool {
+    findings.first().and_then(Finding::fault).is_some_and(|fault| fault.dead_letter().is_some())
+}
+
+fn last_worsening(findings: &[Finding]) -> Option<Timestamp> {
+    findings.iter().filter_map(|finding| finding.fault()?.worsened).max()
 }
 
 /// Whether the environment is production or has no name.
@@ -186,7 +244,7 @@ impl TrackedIncident {
     /// Takes the current state of its findings. One that the result lacks stays as it was.
     fn update(&mut self, mut findings: Vec<Finding>, now: Timestamp) {
         let missing =
-            self.findings.iter().filter(|old| findings.iter().all(|finding| unmarked_id(finding) != unmarked_id(old)));
+            self.followed().filter(|old| findings.iter().all(|finding| unmarked_id(finding) != unmarked_id(old)));
         let missing: Vec<Finding> =
             missing.filter(|old| is_urgent(old) || findings.len() < FINDINGS_MAX).cloned().collect();
         let goes_on = findings
@@ -195,7 +253,19 @@ impl TrackedIncident {
             .any(|finding| is_urgent(finding) || (finding.until().is_none() && self.was_urgent(finding)));
         let ongoing = findings.iter().filter(|finding| finding.until().is_none());
         // The severity never falls while the incident is open, since each change is sent as a new alert.
-        self.severity = ongoing.map(Finding::severity).fold(self.severity, Severity::max);
+        let severity = ongoing.map(Finding::severity).fold(self.severity, Severity::max);
+        let cause = findings.first().filter(|cause| !cause.is_symptom() && is_urgent(cause));
+        let suspect =
+            cause.map(Finding::service).filter(|service| self.notices().all(|notice| *notice.service != **service));
+        let is_given_up = has_dead_letter(&findings) && !has_dead_letter(&self.findings);
+        let is_news = suspect.is_some()
+            || is_given_up
+            || last_worsening(&findings) > last_worsening(&self.findings).map(|time| time.saturating_add(AFTERMATH));
+        if severity > self.severity || (is_news && self.earlier_notices.len() < NOTICES_MAX) {
+            self.earlier_notices.push(Notice { service: self.service.clone(), severity: self.severity });
+            self.service = suspect.unwrap_or(&self.service).into();
+            self.severity = severity;
+        }
         findings.extend(missing);
         self.findings = findings;
         if !goes_on {
@@ -207,8 +277,8 @@ impl TrackedIncident {
     ///
     /// A value that sinks from alarming to notable has not recovered.
     fn was_urgent(&self, finding: &Finding) -> bool {
-        self.findings
-            .iter()
+        self.followed()
+            .filter(|old| old.fault().is_none_or(|fault| fault.kind != FaultKind::Threads))
             .any(|old| unmarked_id(old) == unmarked_id(finding) && old.until().is_none() && is_tracked(old))
     }
 

@@ -20,6 +20,9 @@ use record_store::{Snapshot, SpanCounts, TimeSlots};
 /// How many of the earliest times [`count_matches`] returns.
 const FIRST_TIMES: usize = 8;
 
+/// An estimate of the memory of the durations of one side.
+const SKETCH_BYTES: u64 = 8 * 1_024;
+
 /// What was measured.
 #[derive(Debug, Clone)]
 pub(crate) struct Measurements {
@@ -29,8 +32,6 @@ pub(crate) struct Measurements {
     /// The times of `before` and of `during`.
     pub(crate) baseline: TimeRange,
     pub(crate) counted: TimeRange,
-    /// The end of `after`.
-    pub(crate) end: Timestamp,
 }
 
 /// The spans of one side.
@@ -41,6 +42,8 @@ pub(crate) struct Side {
     failed: u64,
     /// Those that took too long.
     slow: u64,
+    /// Those of them that failed.
+    slow_failed: u64,
     /// Those that the fault's query finds.
     affected: u64,
     /// Those that failed for another reason, and so could not show the fault.
@@ -59,7 +62,7 @@ pub(crate) fn measure(
 ) -> Result<Option<Measurements>, QueryError> {
     // Summaries count failures and durations, but know neither status codes nor exception types. Those faults need a
     // second count with their own query, which reads spans.
-    let has_own_query = fault.kind == FaultKind::Refusals || fault.detail(DetailKind::Exception).is_some();
+    let has_own_query = fault.kind == FaultKind::Refusals || fault.is_narrowed();
     let all = context.parse(&fault.all_query, Signal::Spans).map(|all| OperationTables::new(all, evidence.spans));
     if has_own_query || !all.is_some_and(|tables| tables.can_respond()) {
         let near = TimeRange {
@@ -76,27 +79,25 @@ pub(crate) fn measure(
         return Ok(None);
     };
     for (side, matching) in sides.iter_mut().zip(matching) {
-        side.affected = match fault.kind {
-            _ if has_own_query => matching.spans,
-            FaultKind::Failure => side.failed,
-            FaultKind::Delay => side.slow,
-            FaultKind::Refusals
-            | FaultKind::Wait
-            | FaultKind::Missing
-            | FaultKind::Silence
-            | FaultKind::Traffic
-            | FaultKind::Backlog
-            | FaultKind::Down
-            | FaultKind::Cpu
-            | FaultKind::Memory => side.spans,
+        side.affected = if has_own_query {
+            matching.spans
+        } else if fault.kind == FaultKind::Failure {
+            side.failed
+        } else if fault.kind == FaultKind::Delay {
+            side.slow
+        } else {
+            side.spans
         };
         // A request that fails for another reason may never reach the faulty step, so it is no evidence of recovery.
         side.masked = side.failed.saturating_sub(if fault.kind == FaultKind::Failure { side.affected } else { 0 });
-        side.failed = if fault.kind == FaultKind::Failure { side.affected } else { side.failed };
+        if fault.kind == FaultKind::Failure {
+            side.failed = side.affected;
+            side.slow = if has_own_query { matching.slow } else { side.slow_failed };
+        }
     }
     let [before, within, after] = sides;
     let baseline = TimeRange { start: over.start.min(during.start), end: during.start };
-    Ok(Some(Measurements { before, during: within, after, baseline, counted: during, end: over.end }))
+    Ok(Some(Measurements { before, during: within, after, baseline, counted: during }))
 }
 
 /// Gives a fault its figures, for its time within the examined time. `None` when they could not be counted.
@@ -119,16 +120,42 @@ pub(crate) fn count_matches(
     range: TimeRange,
 ) -> Result<Option<(u64, Vec<Timestamp>)>, QueryError> {
     let Some(filter) = context.parse(query_text, snapshot.signal()) else { return Ok(None) };
-    let scan = scan_all(snapshot, &filter, range, context.guard, || Ok(Times::default()))?;
-    let mut first: Vec<Timestamp> =
-        scan.outputs.iter().flat_map(|times| &times.first).copied().map(Timestamp).collect();
-    first.sort_unstable();
-    first.truncate(FIRST_TIMES);
-    let count = scan.outputs.iter().map(|times| times.count).sum();
-    Ok(context.count(scan.scanned, scan.cut_short, scan.work).then_some((count, first)))
+    let mut all = Times::default();
+    for piece in context.pieces(snapshot, range) {
+        let Some(read) = context.cached(&piece, query_text, |context| {
+            let scan = scan_all(&piece.snapshot, &filter, piece.range, context.guard, || Ok(Times::default()))?;
+            let bytes = scan
+                .outputs
+                .iter()
+                .map(|times| size_of::<Times>() + times.first.capacity() * size_of::<i64>())
+                .sum::<usize>();
+            Ok(context.count(scan.scanned, scan.cut_short, scan.work).then_some((scan.outputs, bytes as u64)))
+        })?
+        else {
+            return Ok(None);
+        };
+        for times in read.iter() {
+            all.count += times.count;
+            all.first.extend(&times.first);
+        }
+    }
+    all.first.sort_unstable();
+    Ok(Some((all.count, all.first.into_iter().take(FIRST_TIMES).map(Timestamp).collect())))
 }
 
 impl Fault {
+    /// Whether it is about only some of the failures of its work.
+    pub(crate) fn is_narrowed(&self) -> bool {
+        self.kind == FaultKind::Failure && self.query.strip_prefix(&self.all_query) != Some(" status:error")
+    }
+
+    /// Limits its query to the failures with its causes, where these are known.
+    pub(crate) fn narrow(&mut self) {
+        if !self.cause_condition.is_empty() && !self.is_narrowed() {
+            self.query = format!("{} {}", self.query, self.cause_condition);
+        }
+    }
+
     /// Its queries in the search language.
     pub(crate) fn record_queries(&mut self) -> impl Iterator<Item = &mut String> {
         let detail = self.detail.as_mut().filter(|detail| detail.kind != DetailKind::Metric);
@@ -146,12 +173,6 @@ impl Measurements {
     /// How many were affected before and after.
     pub(crate) fn outside(&self) -> Cell {
         self.before.cell().and(self.after.cell())
-    }
-
-    /// Counts the time after the last affected span as part of the fault, which has not ended by `end`.
-    pub(crate) fn extend_to(&mut self, end: Timestamp) {
-        self.during.absorb(&std::mem::take(&mut self.after));
-        self.counted.end = end;
     }
 
     /// A fault with these figures.
@@ -182,6 +203,7 @@ impl Side {
         self.spans += other.spans;
         self.failed += other.failed;
         self.slow += other.slow;
+        self.slow_failed += other.slow_failed;
         self.affected += other.affected;
         self.masked += other.masked;
     }
@@ -198,6 +220,35 @@ struct PeriodCounter {
 impl PeriodCounter {
     /// Counts the spans of `service` that a query selects.
     fn count(
+        mut self,
+        context: &mut FindingsContext<'_>,
+        spans: &Snapshot,
+        service: &str,
+        query_text: &str,
+        over: TimeRange,
+    ) -> Result<Option<[Side; 3]>, QueryError> {
+        for piece in context.pieces(spans, over) {
+            // A piece is counted in the same way wherever the period ends beyond it.
+            let [start, end] =
+                [self.during.start, self.during.end].map(|time| time.max(piece.range.start).min(piece.range.end).0);
+            let name = format!("{start} {end} {:?} {query_text}", self.slow_nanos);
+            let counter = PeriodCounter { sides: Default::default(), ..self };
+            let Some(sides) = context.cached(&piece, &name, |context| {
+                let sides = counter.read(context, &piece.snapshot, service, query_text, piece.range)?;
+                let used = sides.iter().flatten().filter(|side| side.spans > 0).count() as u64;
+                Ok(sides.map(|sides| (sides, size_of::<[Side; 3]>() as u64 + used * SKETCH_BYTES)))
+            })?
+            else {
+                return Ok(None);
+            };
+            for (side, other) in self.sides.iter_mut().zip(sides.iter()) {
+                side.absorb(other);
+            }
+        }
+        Ok(Some(self.sides))
+    }
+
+    fn read(
         mut self,
         context: &mut FindingsContext<'_>,
         spans: &Snapshot,
@@ -271,6 +322,7 @@ impl PeriodCounter {
         side.spans += durations.count();
         side.failed += durations.count() * u64::from(are_failed);
         side.slow += slow;
+        side.slow_failed += slow * u64::from(are_failed);
         side.requests.absorb(durations, are_failed);
     }
 }
@@ -298,7 +350,9 @@ impl Accumulator for PeriodCounter {
             let side = self.side_at(Timestamp(times[row]));
             side.spans += 1;
             side.failed += u64::from(is_failed);
-            side.slow += u64::from(slow_nanos.is_some_and(|slow| nanos >= slow));
+            let is_slow = slow_nanos.is_some_and(|slow| nanos >= slow);
+            side.slow += u64::from(is_slow);
+            side.slow_failed += u64::from(is_slow && is_failed);
             let more = side.requests.add(nanos, is_failed);
             if more > 0 {
                 held.take(more)?;

@@ -3,24 +3,28 @@
 //! Shapes are joined into patterns first, so that a message with a name in it is one finding.
 
 use crate::bursts::{Bursts, with_recurrences};
-use crate::context::FindingsContext;
-use crate::episodes::{BAD_MIN, Cell, Episode, episodes, likelier, sum};
-use crate::finding::NewPattern;
-use crate::incidents::RelatedFinding;
+use crate::cause::common_error;
+use crate::context::{FindingsContext, QUIET_CASES};
+use crate::episodes::{BAD_MIN, Cell, Episode, calm_baseline, episodes, likelier, runs, sum, whole};
+use crate::evidence::Evidence;
+use crate::finding::{NewPattern, PatternSource};
+use crate::gateways;
 use crate::measured::count_matches;
 use crate::observations::observations;
+use crate::related::RelatedFinding;
 use crate::releases::TimeSeries;
-use crate::sample::{Sample, shape_key};
+use crate::sample::shape_key;
 use crate::shared::{SAMPLE_RECORDS, shared};
 use basics::Timestamp;
 use executor::QueryError;
 use executor::scanning::{CountedPattern, JoinedPattern, PatternCell, PatternGrouping, count_patterns, join_patterns};
 use insights::grid::CELLS;
 use insights::query_text::{for_service, for_texts, shape_texts};
-use model::{Filter, Level, Record, Signal, TimeRange};
+use model::{Level, Record, Signal, TimeRange};
 use record_store::Snapshot;
 use std::collections::{BTreeMap, HashSet};
 use std::ops::Range;
+use std::sync::Arc;
 use std::time::Duration;
 use text_index::{PLACEHOLDER, Splitter};
 
@@ -37,6 +41,9 @@ const DURING_RECORDS: usize = 100;
 /// others of a service. Otherwise a search for something rare would read all records.
 const SEARCHED_RECORDS: u64 = 32_768;
 
+/// The newest records of a pattern, whose exception it is named after.
+pub(crate) const DESCRIBED_RECORDS: usize = 20;
+
 /// An episode of a pattern.
 struct Candidate<'a> {
     service: &'a str,
@@ -52,7 +59,7 @@ pub(crate) fn new_patterns(
     context: &mut FindingsContext<'_>,
     logs: &Snapshot,
     series: &TimeSeries,
-    traces: &Sample,
+    evidence: Evidence<'_>,
 ) -> Result<Vec<RelatedFinding>, QueryError> {
     // Count warnings and errors by service and shape, and join similar shapes into patterns.
     let Some(trouble) = context.parse(TROUBLE, Signal::Logs) else { return Ok(Vec::new()) };
@@ -81,6 +88,7 @@ pub(crate) fn new_patterns(
         .map(|(cell, is_logged): (usize, &bool)| if *is_logged { grid.weight(cell) } else { 0 })
         .map(|all| Cell { all, bad: 0 })
         .collect();
+    let by_load = weighted_by_load(&without_records, &evidence.time_series.totals);
     // Find the episodes of each pattern. The search uses the lower threshold, which only a message that was never seen
     // may keep.
     let mut fresh: Vec<Candidate<'_>> = Vec::new();
@@ -90,19 +98,27 @@ pub(crate) fn new_patterns(
                 context.count(0, Some(stop.cut_short()?), Default::default());
                 return Ok(Vec::new());
             }
-            let mut cells = without_records.clone();
+            let mut cells = by_load.clone();
             for times in &pattern.all.cells {
                 cells[times.cell].bad += times.count;
             }
             let mut joined_until = 0;
-            for episode in episodes(&cells, context.range_from(), LIKELIER_NEW) {
+            let mut uncut = episodes(&cells, context.range_from(), LIKELIER_NEW);
+            // A message that a timer writes has not risen because the load has fallen.
+            uncut.retain(|episode| {
+                let per_time =
+                    |range: Range<usize>| Cell { all: sum(&without_records[range.clone()]).all, ..sum(&cells[range]) };
+                let outside = per_time(0..episode.from).and(per_time(episode.until..CELLS));
+                by_load == without_records || per_time(episode.from..episode.until).share() > 2.0 * outside.share()
+            });
+            for episode in uncut.into_iter().flat_map(|episode| cut_at_boundaries(context, &cells, episode)) {
                 // A rare message may be absent from a short time by chance.
                 let before = sum(&cells[..episode.from]);
                 let is_new = before.bad == 0 && likelier(episode.within, before) >= LIKELIER_NEW;
                 if episode.from < joined_until || (!is_new && episode.likelier < context.likelier_min) {
                     continue;
                 }
-                let (episode, bursts) = with_recurrences(episode, &cells, grid);
+                let (episode, bursts) = with_recurrences(episode, &cells, grid, &|pause| has_recovery(context, pause));
                 joined_until = episode.until;
                 // It may have ended in the range's first cell, and yet before the range.
                 if within(pattern, episode.from..episode.until).any(|times| times.last >= context.request.range.start.0)
@@ -115,6 +131,7 @@ pub(crate) fn new_patterns(
     // Records are read only for the clearest episodes, and each search is limited to a time that depends on the log
     // rate.
     fresh.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
+    fresh.sort_by_key(|candidate| !context.is_current(candidate.episode));
     context.limit(&mut fresh);
     let cell_width = grid.time(1).since(grid.time(0));
     let busy_seconds = cell_width.as_secs_f64() * logged.cells.iter().filter(|is_logged| **is_logged).count() as f64;
@@ -131,10 +148,64 @@ pub(crate) fn new_patterns(
             known.query == pattern.query && !known.counted.intersect(pattern.counted).is_empty()
         }) {
             let shapes = candidate.pattern.shapes.iter().map(|(shape, _)| shape_key(shape)).collect();
-            found.push(RelatedFinding::from_lines(pattern, traces, &shapes));
+            found.push(RelatedFinding::from_lines(pattern, evidence.sample, &shapes));
         }
     }
     Ok(found)
+}
+
+/// Gives more weight to the cells that have at least twice the spans of the first quarter. An error that one request in 500 has
+/// always had is not new when the morning's traffic arrives.
+fn weighted_by_load(times: &[Cell], spans: &[Cell]) -> Vec<Cell> {
+    let loads = times.iter().zip(spans).filter(|(time, spans)| time.all > 0 && spans.all > 0);
+    let loads: Vec<f64> = loads.map(|(time, spans)| spans.all as f64 / time.all as f64).collect();
+    let first = &loads[..loads.len().div_ceil(4)];
+    let mut weighted = times.to_vec();
+    if first.is_empty() {
+        return weighted;
+    }
+    let usual = first.iter().sum::<f64>() / first.len() as f64;
+    for (cell, spans) in weighted.iter_mut().zip(spans) {
+        let weight = whole(spans.all as f64 / usual);
+        if cell.all > 0 && weight >= 2 * cell.all {
+            cell.all = weight;
+        }
+    }
+    weighted
+}
+
+/// Cuts an episode at the pauses in which an incident ended.
+fn cut_at_boundaries(context: &FindingsContext<'_>, cells: &[Cell], episode: Episode) -> Vec<Episode> {
+    let per_cell = episode.within.bad as f64 / (episode.until - episode.from) as f64;
+    let pauses: Vec<Range<usize>> = runs(episode.from..episode.until, |cell| cells[cell].bad == 0)
+        .filter(|run| run.len() as f64 * per_cell >= f64::from(QUIET_CASES))
+        .filter(|run| has_recovery(context, context.cell_times(run.start.saturating_sub(1)..run.end)))
+        .collect();
+    runs(episode.from..episode.until, |cell| !pauses.iter().any(|pause| pause.contains(&cell)))
+        .map(|run| {
+            let within = sum(&cells[run.clone()]);
+            // A stray record between two faults has none of their evidence.
+            let own = if pauses.is_empty() { episode.likelier } else { likelier(within, calm_baseline(cells)) };
+            Episode { from: run.start, until: run.end, within, likelier: own.min(episode.likelier) }
+        })
+        .collect()
+}
+
+/// A message may accompany the fault of any service, so the end of any incident is a boundary.
+fn has_recovery(context: &FindingsContext<'_>, pause: TimeRange) -> bool {
+    context.recoveries.iter().any(|(_, time)| pause.contains(*time))
+}
+
+/// Describes records by their exception or by the fields of a gateway, where they have such. The newest are first.
+pub(crate) fn describe_records(records: &[Record]) -> (PatternSource, Option<String>) {
+    // A framework logs all exceptions behind the same words, so one pattern may have had several in turn.
+    let newest = &records[..records.len().min(DESCRIBED_RECORDS)];
+    match common_error(newest).or_else(|| common_error(&newest[..newest.len().min(1)])) {
+        Some(error) if newest.iter().any(|record| record.attribute("exception.message").is_some()) => {
+            (PatternSource::Exception, Some(error.into()))
+        }
+        Some(_) | None => gateways::describe(records).unwrap_or((PatternSource::Message, None)),
+    }
 }
 
 /// Where samples come from.
@@ -198,11 +269,13 @@ fn described(
         records = during.0;
         before = earlier.0;
     }
-    let message = alike(pattern, &those);
+    let (source, message) = describe_records(&those);
+    let message = message.unwrap_or_else(|| alike(pattern, &those));
     Ok(Some(NewPattern {
         id: String::new(),
         incident: String::new(),
         is_error,
+        source,
         service: service.into(),
         pattern: pattern.all.shape.replace(PLACEHOLDER, "<_>").into(),
         shared: shared(&those, &others, &message),
@@ -307,8 +380,7 @@ fn fetch_by_shape(
     range: TimeRange,
     limit: usize,
 ) -> Result<(Vec<Record>, Vec<Record>), QueryError> {
-    let filter = context.parse(query_text, Signal::Logs).unwrap_or(Filter::Or(Vec::new()));
-    let records = context.newest(logs, filter, range, limit)?.records.into_iter();
+    let records = Arc::unwrap_or_clone(context.newest(logs, query_text, range, limit)?).into_iter();
     Ok(records.partition(|record| {
         let text = record.message();
         shapes.contains(splitter.split(&text).map_or(&*text, |split| split.shape))

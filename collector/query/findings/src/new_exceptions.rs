@@ -6,16 +6,16 @@ use crate::context::{FindingsContext, QUIET_CASES, QUIET_MIN};
 use crate::episodes::BAD_MIN;
 use crate::evidence::Evidence;
 use crate::fault::{DetailKind, Fault, FaultKind, begin_together};
-use crate::finding::Finding;
-use crate::incidents::RelatedFinding;
+use crate::finding::{Finding, PatternSource};
 use crate::measured::{count_matches, counted};
 use crate::observations::observations;
+use crate::related::{AFTERMATH, RelatedFinding};
 use crate::sources::FindingsSources;
 use basics::Timestamp;
 use executor::QueryError;
 use insights::query_text::{for_service, one_of};
 use insights::{ExceptionGroup, ExceptionsRequest, ExceptionsResult, GroupNotes, exceptions_since, short_type};
-use model::{Signal, TimeRange};
+use model::TimeRange;
 use std::time::Duration;
 
 /// Most groups that become findings.
@@ -39,7 +39,8 @@ pub(crate) fn add(
         return Ok(());
     }
     let groups: Vec<&ExceptionGroup> = result.groups.iter().filter(|group| is_clearly_new(context, group)).collect();
-    let groups: Vec<_> = groups.into_iter().filter(|group| !found.iter().any(|known| shows(known, group))).collect();
+    let groups: Vec<_> = groups.into_iter().filter(|group| !is_shown(found, group)).collect();
+    context.has_more |= groups.len() > GROUPS_MAX;
     for group in groups.into_iter().take(GROUPS_MAX) {
         // The first scan does not collect the names of failed operations. They are read only for a new group that spans
         // report.
@@ -77,7 +78,16 @@ fn is_clearly_new(context: &FindingsContext<'_>, group: &ExceptionGroup) -> bool
     group.is_new && lasts && cases as u64 >= BAD_MIN && group.surprise >= context.likelier_min
 }
 
-/// Whether a finding is about the same trouble.
+/// Whether other findings hit most traces of a group, or one is about the same trouble. A group may recur in several faults.
+fn is_shown(found: &[RelatedFinding], group: &ExceptionGroup) -> bool {
+    let hits = group
+        .occurrences
+        .iter()
+        .filter(|(_, trace)| found.iter().any(|known| !known.is_delay() && known.hits_trace(*trace)));
+    hits.count() * 2 > group.occurrences.len() || found.iter().any(|known| shows(known, group))
+}
+
+/// A sample may lack the traces of a group. A finding in its service then shows it by naming its type, or by beginning with it.
 fn shows(known: &RelatedFinding, group: &ExceptionGroup) -> bool {
     let finding = &known.finding;
     let service = &*group.service;
@@ -87,13 +97,16 @@ fn shows(known: &RelatedFinding, group: &ExceptionGroup) -> bool {
         });
     let names = known.fault().and_then(|fault| fault.detail(DetailKind::Exception)).map(|detail| &detail.names);
     let is_of_type = names.is_some_and(|names| names.iter().any(|name| short_type(name) == short_type(&group.kind)));
-    let hits = group.occurrences.iter().filter(|(_, trace)| known.hits_trace(*trace)).count();
-    // A finding covers the group if it hits most of its traces. A sample may lack those traces, so a finding in the
-    // same service also counts if it names the exception type or began with the group.
-    hits * 2 > group.occurrences.len()
-        || (is_there
-            && finding.times().end >= group.first
-            && (is_of_type || begin_together(finding.since(), group.first)))
+    is_there && finding.times().end >= group.first && (is_of_type || begin_together(finding.since(), group.first))
+}
+
+/// Its type and place, and the message of its example.
+fn describe(group: &ExceptionGroup) -> Box<str> {
+    let title = group.title();
+    match group.example.message.lines().next() {
+        Some(message) if !title.contains(message) => crate::cause::shortened(&format!("{title}: {message}")),
+        Some(_) | None => title.into(),
+    }
 }
 
 /// When a group ended; `None` while it goes on.
@@ -120,11 +133,18 @@ fn from_spans(
     let fault = Fault {
         operations: group.failed_operations.clone(),
         until: group_end(context, group),
+        causes: vec![group.kind.clone()],
+        error: Some(describe(group)),
         detail: Some(DetailKind::Exception.describe([Box::<str>::from(group.title())])),
         query,
         ..Fault::new(FaultKind::Failure, &group.service, format!("{} {names}", for_service(&group.service)), since)
     };
-    Ok(counted(context, evidence, fault)?.map(|fault| Finding::Fault(Box::new(fault))))
+    // It is counted up to its last occurrence, also while its end is not certain.
+    let until = fault.until;
+    let last = group.occurrences.last().map(|(time, _)| *time);
+    let is_quiet = last.is_some_and(|last| context.request.range.end.since(last) > AFTERMATH);
+    let fault = counted(context, evidence, Fault { until: if is_quiet { last } else { until }, ..fault })?;
+    Ok(fault.map(|fault| Finding::Fault(Box::new(Fault { until, ..fault }))))
 }
 
 fn from_logs(
@@ -139,16 +159,18 @@ fn from_logs(
     let Some(since) = times.first().copied().filter(|since| begin_together(*since, group.first)) else {
         return Ok(None);
     };
-    let Some(filter) = context.parse(query, Signal::Logs) else { return Ok(None) };
-    let counted = TimeRange { start: since, ..window };
+    let record = context.newest(sources.logs, query, TimeRange { start: since, ..window }, 1)?.first().cloned();
+    let end = record.as_ref().map_or(window.end, |last| Timestamp(last.position.time.0.saturating_add(1)));
+    let counted = TimeRange { start: since, end };
     Ok(Some(Finding::Pattern(Box::new(NewPattern {
         id: String::new(),
         incident: String::new(),
+        source: PatternSource::Exception,
         is_error: group.is_logged_error,
         service: group.service.clone(),
         pattern: group.title().into(),
-        message: group.title(),
-        record: context.newest(sources.logs, filter, counted, 1)?.records.pop(),
+        message: describe(group).into(),
+        record,
         since,
         until,
         records,

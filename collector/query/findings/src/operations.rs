@@ -27,6 +27,9 @@ const BLOCK_SPANS: Range<u64> = 3..20;
 /// Most names that a query lists; with more, it lists none.
 const NAMES_MAX: usize = 16;
 
+/// The service whose spans the queue-bridge and the cache-proxy report.
+pub(crate) const OWN_SERVICE: &str = "outrigger";
+
 /// An operation.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(crate) struct Operation {
@@ -64,6 +67,16 @@ impl Operation {
         self.kind.is_request() && !self.is_outgoing()
     }
 
+    /// Whether the queue-bridge reports it on behalf of the consumers of a topic.
+    pub(crate) fn is_delivery(&self) -> bool {
+        *self.service == *OWN_SERVICE && self.kind == SpanKind::Consumer
+    }
+
+    /// Whether it is the time that messages spend in a topic of the queue-bridge, which is no work of any service.
+    pub(crate) fn is_time_in_queue(&self) -> bool {
+        self.kind == SpanKind::Internal && *self.service == *OWN_SERVICE && self.name.starts_with("wait in ")
+    }
+
     /// Whether two operations differ only in their names.
     pub(crate) fn is_sibling_of(&self, other: &Operation) -> bool {
         (&self.service, self.proxy, self.kind, &self.peer) == (&other.service, other.proxy, other.kind, &other.peer)
@@ -74,6 +87,8 @@ impl Operation {
 #[derive(Debug, Default)]
 pub(crate) struct TimeSeriesSet {
     pub(crate) all: BTreeMap<Operation, TimeSeries>,
+    /// The stored spans of each cell, and how many of them failed. Empty if they could not be counted.
+    pub(crate) totals: Vec<Cell>,
     /// How many spans they have.
     pub(crate) spans: u64,
     _memory: Option<Reservation>,
@@ -101,8 +116,9 @@ pub(crate) struct Example {
 /// The spans of one cell.
 #[derive(Debug, Clone, Default)]
 struct Spans {
-    all: Slot,
-    /// How many they stand for.
+    /// A failed span is left out of durations: a timeout is one failure, and not a delay as well.
+    succeeded: Slot,
+    /// How many all of them stand for.
     represented: u64,
     failed: u64,
     /// The duration and the trace of a span that failed.
@@ -122,6 +138,7 @@ impl TimeSeriesSet {
             return Ok(TimeSeriesSet::default());
         }
         let mut all: BTreeMap<Operation, TimeSeries> = BTreeMap::new();
+        let mut totals = vec![Cell::default(); CELLS];
         let mut slots = traffic.counts.time_series.drain().peekable();
         while let Some(number) = slots.peek().map(|(number, ..)| *number) {
             let class = &traffic.counts.classes()[number];
@@ -130,11 +147,13 @@ impl TimeSeriesSet {
             series.weights.insert(class.weight);
             while let Some((_, start, slot)) = slots.next_if(|(next, ..)| *next == number) {
                 if let Some(cell) = context.grid.cell(start) {
+                    totals[cell] =
+                        totals[cell].and(Cell { all: slot.spans, bad: slot.spans * u64::from(class.is_error) });
                     series.cells.entry(cell).or_default().add(class, slot);
                 }
             }
         }
-        Ok(TimeSeriesSet { all, spans: traffic.scanned, _memory: Some(traffic.into_memory()) })
+        Ok(TimeSeriesSet { all, totals, spans: traffic.scanned, _memory: Some(traffic.into_memory()) })
     }
 
     /// The course of an operation. A rare name may have been counted without it.
@@ -156,6 +175,14 @@ impl TimeSeriesSet {
             || self.for_service(service).map(|(operation, _)| operation).filter(|operation| operation.is_request());
         let proxy = requests().map(|operation| operation.proxy).min().flatten();
         requests().filter(|operation| operation.proxy == proxy).collect()
+    }
+
+    /// The query for all requests of a service. Empty without any.
+    pub(crate) fn requests_query(&self, service: &str) -> String {
+        let requests = self.requests(service).into_iter();
+        let nameless: Vec<_> =
+            requests.map(|request| Operation { name: "".into(), peer: None, ..request.clone() }).collect();
+        self.query(&nameless)
     }
 
     /// The query for the spans of some operations, which one service reports in one way. Empty without any.
@@ -227,7 +254,12 @@ impl TimeSeries {
 
     /// The cells that have spans, each with the number of requests that these stand for and with their stored number.
     pub(crate) fn counts(&self) -> impl Iterator<Item = (usize, u64, u64)> {
-        self.cells.iter().map(|(cell, spans)| (*cell, spans.represented, spans.all.spans))
+        self.cells.iter().map(|(cell, spans)| (*cell, spans.represented, spans.stored()))
+    }
+
+    /// Estimates how many spans succeeded in a time, as if they were spread evenly over each cell.
+    pub(crate) fn successes(&self, context: &FindingsContext<'_>, time: TimeRange) -> f64 {
+        self.cells.iter().map(|(cell, spans)| spans.succeeded.spans as f64 * context.cell_share(*cell, time)).sum()
     }
 
     /// How many failed.
@@ -235,10 +267,16 @@ impl TimeSeries {
         self.series(|spans| spans.failed)
     }
 
-    /// How many were slower than `nanos`.
+    /// How many of those that succeeded were slower than `nanos`.
     pub(crate) fn slower_than(&self, nanos: i64) -> Vec<Cell> {
         let first = duration_step(nanos);
-        self.series(|spans| spans.all.steps.iter().filter(|(step, _)| *step >= first).map(|(_, count)| count).sum())
+        let mut cells = self.series(|spans| {
+            spans.succeeded.steps.iter().filter(|(step, _)| *step >= first).map(|(_, count)| count).sum()
+        });
+        for (cell, spans) in &self.cells {
+            cells[*cell].all -= spans.failed;
+        }
+        cells
     }
 
     /// Bad spans count once, since only these are evidence. Good ones may be a thinner sample, so they count for more.
@@ -247,7 +285,7 @@ impl TimeSeries {
         let mut cells = vec![Cell::default(); CELLS];
         for (cell, spans) in &self.cells {
             let all = if self.is_sampled_unevenly() { spans.represented / lightest } else { 0 };
-            cells[*cell] = Cell { all: all.max(spans.all.spans), bad: bad(spans) };
+            cells[*cell] = Cell { all: all.max(spans.stored()), bad: bad(spans) };
         }
         cells
     }
@@ -255,7 +293,7 @@ impl TimeSeries {
     /// The usual percentiles in nanoseconds: those of the calmest quarter of the time, so that an episode does not count itself as
     /// usual. What was usual once stays so, or a lasting episode would become the norm. `None` if there is too little data.
     pub(crate) fn usual<const N: usize>(&self, percents: [u64; N]) -> Option<[i64; N]> {
-        let total: u64 = self.cells.values().map(|spans| spans.all.spans).sum();
+        let total: u64 = self.cells.values().map(|spans| spans.succeeded.spans).sum();
         let block_spans = (total / 4).clamp(BLOCK_SPANS.start, BLOCK_SPANS.end);
         let mut block = Slot::default();
         let mut so_far = [const { Vec::new() }; N];
@@ -263,7 +301,7 @@ impl TimeSeries {
         // Cells are pooled into blocks with enough spans for a percentile. After each block, take the lower quartile of
         // the blocks so far. The lowest of these is the result, so later slow blocks cannot raise it.
         for spans in self.cells.values() {
-            block.absorb(&spans.all);
+            block.absorb(&spans.succeeded);
             if block.spans < block_spans {
                 continue;
             }
@@ -286,7 +324,7 @@ impl TimeSeries {
     pub(crate) fn percentile(&self, cells: Range<usize>, percent: u64) -> Option<(i64, u64)> {
         let mut all = Slot::default();
         for (_, spans) in self.cells.range(cells) {
-            all.absorb(&spans.all);
+            all.absorb(&spans.succeeded);
         }
         (all.spans > 0).then(|| (percentile(&all, percent), all.spans))
     }
@@ -295,7 +333,9 @@ impl TimeSeries {
     pub(crate) fn examples(&self, cells: Range<usize>, slow_nanos: Option<i64>, limit: usize) -> Vec<Example> {
         let examples = self.cells.range(cells).filter_map(|(cell, spans)| {
             let (nanos, trace) = match slow_nanos {
-                Some(slow) => spans.all.example.filter(|(nanos, _)| duration_step(*nanos) >= duration_step(slow))?,
+                Some(slow) => {
+                    spans.succeeded.example.filter(|(nanos, _)| duration_step(*nanos) >= duration_step(slow))?
+                }
                 None => spans.failed_in?,
             };
             Some(Example { cell: *cell, nanos, trace })
@@ -310,12 +350,15 @@ impl Spans {
         if class.is_error {
             self.failed += slot.spans;
             self.failed_in = self.failed_in.max(slot.example);
-        }
-        if self.all.spans == 0 {
-            self.all = slot;
+        } else if self.succeeded.spans == 0 {
+            self.succeeded = slot;
         } else {
-            self.all.absorb(&slot);
+            self.succeeded.absorb(&slot);
         }
+    }
+
+    fn stored(&self) -> u64 {
+        self.succeeded.spans + self.failed
     }
 }
 

@@ -35,7 +35,9 @@ pub(crate) fn find_failure_origin(sample: &Sample, from: usize, is_unusual: &dyn
     // Descend to the deepest unusual failure. Then step back up from a driver's step, a duplicate span or a proxy's
     // attempt to the span that stands for the whole call.
     let deepest = std::iter::successors(Some(from), |at: &usize| {
-        failed_below(sample, *at).into_iter().find(|child| is_unusual(sample.operation(*child)))
+        // A callee that fails long after its caller gave up is not why the call failed.
+        let mut failed = failed_below(sample, *at).into_iter();
+        failed.find(|child| is_unusual(sample.operation(*child)) && !outlasts_call(sample, *child, *at))
     })
     .take(DEPTH_MAX)
     .last()
@@ -46,6 +48,12 @@ pub(crate) fn find_failure_origin(sample: &Sample, from: usize, is_unusual: &dyn
     let request = sample.request(at);
     let is_in_request = !sample.operation(at).is_outgoing() && sample.class(request).is_error;
     if is_in_request && is_unusual(sample.operation(request)) { request } else { at }
+}
+
+fn outlasts_call(sample: &Sample, response: usize, call: usize) -> bool {
+    sample.operation(call).is_outgoing()
+        && !sample.is_one_service(response, call)
+        && sample.spans[response].nanos / 2 > sample.spans[call].nanos
 }
 
 /// The failed spans that a span may have failed for. The last one comes first, since earlier failures were retried.
@@ -114,6 +122,18 @@ pub(crate) fn is_unanswered(sample: &Sample, at: usize) -> bool {
     is_call && !sample.spans[at].status.is_some_and(|status| status.is_client_error()) && sample.answers(at).is_empty()
 }
 
+/// The service that was still working on a failed call when its caller gave up.
+pub(crate) fn late_callee(sample: &Sample, call: usize) -> Option<Box<str>> {
+    let span = &sample.spans[call];
+    if !sample.operation(call).is_outgoing() || span.status.is_some_and(|status| status.is_client_error()) {
+        return None;
+    }
+    // A callee that notices the closed connection ends together with the call.
+    let late =
+        sample.answers(call).into_iter().find(|response| sample.spans[*response].nanos >= span.nanos / 10 * 9)?;
+    Some(sample.operation(late).service.clone())
+}
+
 /// Whether a gateway or a service mesh refused a call itself, or had no host to serve it.
 pub(crate) fn is_refused(sample: &Sample, at: usize) -> bool {
     refusal(sample, at).is_some() || sample.spans[at].status.is_some_and(|status| status.code == UNAVAILABLE)
@@ -151,7 +171,8 @@ pub(crate) fn passed_on_by(sample: &Sample, from: usize, trouble: Trouble) -> Ve
     let mut services: Vec<Box<str>> = Vec::new();
     for above in hit_above(sample, from, trouble) {
         let service = &sample.operation(above).service;
-        if !sample.is_one_service(above, from) && !services.contains(service) {
+        if !sample.is_one_service(above, from) && !sample.operation(above).is_delivery() && !services.contains(service)
+        {
             services.push(service.clone());
         }
     }

@@ -1,13 +1,15 @@
-//! Finds faults in metrics: CPU and memory against their limits, backlogs of queues, and targets that are down.
+//! Finds faults in metrics: CPU and memory against their limits, [`runtimes`] and pools, the state of queues, and targets that are down.
 //!
 //! Each reading is a PromQL query, which its finding carries. docs/reference/findings.md lists the metrics.
+
+mod runtimes;
 
 use crate::context::FindingsContext;
 use crate::evidence::Evidence;
 use crate::fault::{CallTarget, Detail, DetailKind, Fault, FaultKind};
 use crate::finding::FULL_SHARE;
-use crate::incidents::RelatedFinding;
 use crate::measured::counted;
+use crate::related::RelatedFinding;
 use crate::sources::FindingsSources;
 use basics::Timestamp;
 use executor::QueryError;
@@ -60,6 +62,10 @@ const BACKLOGS: [(&str, &str, &str); 4] = [
     (r#"sum by (consumergroup, topic) ({__name__="kafka_consumergroup_lag"$})"#, "consumergroup", "topic"),
     (r#"sum by (group, topic) ({__name__="kafka_consumer_group_lag_ratio"$})"#, "group", "topic"),
 ];
+/// The new dead letters of two minutes, which is long enough for two checks to see one.
+const DEAD_LETTERS: &str = r#"sum by (subscription, topic) ({__name__="outrigger_queue_dead_lettered_messages_total"$} - {__name__="outrigger_queue_dead_lettered_messages_total"$} offset 2m)"#;
+/// The redeliveries of a minute in which no message was acknowledged.
+const UNSETTLED: &str = r#"round(sum by (subscription, topic) (increase({__name__="outrigger_queue_redelivered_messages_total"$}[1m]))) * (sum by (subscription, topic) (increase({__name__="outrigger_queue_done_messages_total"$}[1m])) == bool 0)"#;
 const UP: &str = r#"min by (job, instance) ({__name__="up"$})"#;
 /// The labels that tell instances apart.
 const INSTANCE: [&str; 6] = ["job", "instance", "namespace", "pod", "container", "k8s_container_name"];
@@ -73,6 +79,19 @@ const FULL_TIMES_MORE: f64 = 1.25;
 /// A queue is usually empty, so twice its usual depth alone would be reached by a single message.
 const BACKLOG_MIN: f64 = 10.0;
 const BACKLOG_LASTS: Duration = Duration::from_secs(45);
+/// Garbage collection is a finding from this share of the time. G1 aims at 8% by default.
+const GC_SHARE_MIN: f64 = 0.25;
+/// This many more threads than usual are a finding. Tomcat starts with 10 request threads, and stops at 200.
+const MORE_THREADS_MIN: f64 = 100.0;
+/// Fewer redeliveries may be the attempts at one message on an idle queue.
+const UNSETTLED_MIN: f64 = 10.0;
+/// These values, and the numbers of waiters and dead letters, are also this many times the usual ones.
+const TIMES_MORE: f64 = 3.0;
+/// A runtime's value is bad for this long: one collection or one burst is no finding.
+const RUNTIME_LASTS: Duration = Duration::from_secs(15);
+/// The last value of an instance counts for this long. SDKs report once a minute, and PromQL's five minutes would keep the
+/// incident of a dead instance open.
+const INSTANCE_LOOKBACK_MS: i64 = 100_000;
 /// A target is down for this long: one failed scrape is none.
 const DOWN_LASTS: Duration = Duration::from_secs(30);
 /// Values from which the usual one is taken, at least.
@@ -107,6 +126,7 @@ struct Series {
 struct Reader<'a> {
     context: &'a FindingsContext<'a>,
     metrics: &'a dyn SeriesSource,
+    settings: Settings,
 }
 
 impl Readings {
@@ -116,7 +136,7 @@ impl Readings {
         sources: FindingsSources<'_>,
     ) -> Result<Readings, QueryError> {
         let Some(metrics) = sources.metrics else { return Ok(Readings::default()) };
-        let reader = Reader { context, metrics };
+        let reader = Reader { context, metrics, settings: Settings::default() };
         let mut all = Vec::new();
         let seconds = CPU_SECONDS.map(|name| {
             let counter = format!(r#"{name}{{container!="POD", state!~"wait|idle", cpu_mode!="iowait"$}}"#);
@@ -126,8 +146,15 @@ impl Readings {
         let cores: Vec<&str> = CPU_CORES.into_iter().chain(seconds.iter().map(String::as_str)).collect();
         let cpu = reader.shares(&CPU_SHARES, &cores, &CPU_LIMITS);
         let memory = reader.shares(&MEMORY_SHARES, &MEMORY_BYTES, &MEMORY_LIMITS);
-        let services = Services::new(context, sources, !cpu.is_empty() || !memory.is_empty());
-        for (kind, shares) in [(FaultKind::Cpu, cpu), (FaultKind::Memory, memory)] {
+        let mut by_kind = vec![(FaultKind::Cpu, cpu), (FaultKind::Memory, memory)];
+        let runtime_reader =
+            Reader { settings: Settings { lookback_ms: INSTANCE_LOOKBACK_MS, ..Settings::default() }, ..reader };
+        for (kind, queries) in runtimes::queries() {
+            let queries: Vec<&str> = queries.iter().map(String::as_str).collect();
+            by_kind.push((kind, runtime_reader.by_instance(&queries, 2 * CELLS)));
+        }
+        let services = Services::new(context, sources, by_kind.iter().any(|(_, series)| !series.is_empty()));
+        for (kind, shares) in by_kind {
             for Series { labels, query, points } in shares {
                 let subject =
                     ["pod", "instance", "job"].map(|name| labels.get(name)).into_iter().find(|value| !value.is_empty());
@@ -140,18 +167,17 @@ impl Readings {
                 }));
             }
         }
-        for (template, consumer, queue) in BACKLOGS {
+        let backlogs = BACKLOGS.map(|(template, consumer, queue)| (FaultKind::Backlog, template, consumer, queue));
+        let deliveries = [
+            (FaultKind::DeadLetters, DEAD_LETTERS, "subscription", "topic"),
+            (FaultKind::Unsettled, UNSETTLED, "subscription", "topic"),
+        ];
+        for (kind, template, consumer, queue) in backlogs.into_iter().chain(deliveries) {
             all.extend(reader.series(template, 4 * CELLS).into_iter().map(|Series { labels, query, points }| {
-                Reading {
-                    kind: FaultKind::Backlog,
-                    service: labels.get(consumer).into(),
-                    subject: labels.get(queue).into(),
-                    query,
-                    points,
-                }
+                Reading { kind, service: labels.get(consumer).into(), subject: labels.get(queue).into(), query, points }
             }));
         }
-        all.extend(reader.series(UP, 2 * CELLS).into_iter().map(|Series { labels, query, points }| {
+        all.extend(runtime_reader.series(UP, 2 * CELLS).into_iter().map(|Series { labels, query, points }| {
             let service = labels.get("job").rsplit('/').next().unwrap_or("").into();
             Reading { kind: FaultKind::Down, service, subject: labels.get("instance").into(), query, points }
         }));
@@ -171,11 +197,7 @@ impl Readings {
     ) -> Result<Vec<RelatedFinding>, QueryError> {
         // A new instance has no past. It is compared with the oldest one of its service.
         let mut oldest: HashMap<(&str, &str), &Reading> = HashMap::new();
-        for reading in self
-            .0
-            .iter()
-            .filter(|reading| matches!(reading.kind, FaultKind::Cpu | FaultKind::Memory) && reading.usual().is_some())
-        {
+        for reading in self.0.iter().filter(|reading| is_of_instance(reading.kind) && reading.usual().is_some()) {
             let known = oldest.entry((reading.kind.name(), &reading.service)).or_insert(reading);
             *known = if reading.points[0].0 < known.points[0].0 { reading } else { known };
         }
@@ -197,7 +219,9 @@ impl Readings {
                 if fault_rank(&known) >= fault_rank(&fault) {
                     std::mem::swap(&mut known, &mut fault);
                 }
-                for (ours, other) in fault.detail.iter_mut().zip(known.detail) {
+                let is_concurrent = known.until.is_none_or(|until| until >= fault.since)
+                    && fault.until.is_none_or(|until| until >= known.since);
+                if is_concurrent && let Some((ours, other)) = fault.detail.as_mut().zip(known.detail) {
                     ours.names.extend(other.names.into_iter().take(FOUND_MAX));
                 }
             }
@@ -211,22 +235,30 @@ impl Readings {
                 context.has_more = true;
                 continue;
             }
-            // Attach the service's requests, so that the finding has span statistics for its time.
-            let requests = evidence.time_series.requests(&fault.service).into_iter();
-            let nameless: Vec<_> = requests
-                .map(|request| crate::operations::Operation { name: "".into(), peer: None, ..request.clone() })
-                .collect();
-            if !nameless.is_empty() {
-                fault.all_query = evidence.time_series.query(&nameless);
-                fault.query.clone_from(&fault.all_query);
+            // A JVM with an agent and a scraped endpoint has two names. Its spans have only one.
+            let is_traced =
+                |name: &Box<str>| evidence.sample.instances.values().any(|instance| instance.names.contains(name));
+            if let Some(detail) = fault.detail.as_mut().filter(|detail| detail.names.iter().any(is_traced)) {
+                detail.names.retain(is_traced);
             }
-            found.extend(counted(context, evidence, fault)?.map(RelatedFinding::from));
+            // Attach the service's requests, so that the finding has span statistics for its time.
+            let requests = evidence.time_series.requests_query(&fault.service);
+            if !requests.is_empty() {
+                fault.query.clone_from(&requests);
+                fault.all_query = requests;
+            }
+            let Some(fault) = counted(context, evidence, fault)? else { continue };
+            found.push(if fault.kind == FaultKind::DeadLetters {
+                crate::subscriptions::with_dead_letter(context, evidence, fault)?
+            } else {
+                RelatedFinding::from_instances(fault, evidence.sample)
+            });
         }
         Ok(found)
     }
 
     /// Brings a fault's value up to date, and tells whether all values of its service have been good from `from` on. `None` if
-    /// there are none.
+    /// a queue or a target has none.
     pub(crate) fn is_good(&self, fault: &mut Fault, from: Timestamp) -> Option<bool> {
         let kind = fault.kind;
         let queue = fault.called.as_ref().map(|queue| &queue.name);
@@ -245,8 +277,13 @@ impl Readings {
                 is_good = Some(is_good.unwrap_or(true) && !is_bad);
             }
         }
-        is_good
+        // An instance that is gone lacks nothing.
+        if is_of_instance(kind) { is_good.or(Some(true)) } else { is_good }
     }
+}
+
+fn is_of_instance(kind: FaultKind) -> bool {
+    kind.is_saturation() || kind.is_congestion()
 }
 
 /// Whether a target's series ended while another target of its service stayed up.
@@ -281,7 +318,11 @@ fn is_bad(kind: FaultKind, value: f64, usual: f64, bar: Bar) -> bool {
     let is_full = from(FULL_SHARE.max(usual * FULL_TIMES_MORE));
     match kind {
         FaultKind::Cpu => is_full || from(CPU_SHARE_MIN.max(usual * CPU_TIMES_MORE)),
-        FaultKind::Memory => is_full,
+        FaultKind::Memory | FaultKind::Heap | FaultKind::Workers => is_full,
+        FaultKind::Gc => from(GC_SHARE_MIN.max(usual * TIMES_MORE)),
+        FaultKind::Pool | FaultKind::DeadLetters => from((usual * TIMES_MORE).max(1.0)),
+        FaultKind::Threads => from((usual + MORE_THREADS_MIN).max(usual * TIMES_MORE)),
+        FaultKind::Unsettled => from(UNSETTLED_MIN.max(usual * TIMES_MORE)),
         FaultKind::Backlog => from((usual + BACKLOG_MIN).max(usual * 2.0)),
         FaultKind::Down => value == 0.0 && usual > 0.0,
         FaultKind::Failure
@@ -290,6 +331,7 @@ fn is_bad(kind: FaultKind, value: f64, usual: f64, bar: Bar) -> bool {
         | FaultKind::Wait
         | FaultKind::Missing
         | FaultKind::Silence
+        | FaultKind::Instance
         | FaultKind::Traffic => false,
     }
 }
@@ -329,7 +371,9 @@ impl Reading {
                 !recurs && Timestamp::from_millis(top.0).since(Timestamp::from_millis(first.0)) >= BACKLOG_LASTS
             }
             // Memory that fills again and again is a leak with restarts, not a scheduled job.
-            _ => !recurs || kind == FaultKind::Memory,
+            FaultKind::Memory | FaultKind::Heap => true,
+            _ if kind == FaultKind::Gc || kind.is_congestion() => !recurs && end.since(since) >= RUNTIME_LASTS,
+            _ => !recurs,
         };
         // A backlog grows from some moment between two values.
         let calm = if kind == FaultKind::Backlog {
@@ -338,12 +382,11 @@ impl Reading {
             None
         };
         let since = calm.map_or(since, |calm| calm.saturating_add(since.since(calm) / 2));
-        let queue =
-            (kind == FaultKind::Backlog).then(|| CallTarget { name: self.subject.clone(), kind: NodeKind::Queue });
+        let queue = kind.is_of_queue().then(|| CallTarget { name: self.subject.clone(), kind: NodeKind::Queue });
         // A series that ends is no recovery, but an instance that is gone uses no CPU and no memory, and one that was
         // replaced is not missed.
-        let is_gone = (matches!(kind, FaultKind::Cpu | FaultKind::Memory) || is_replaced)
-            && context.request.range.end.since(end) > Duration::from_secs(120);
+        let is_gone =
+            (is_of_instance(kind) || is_replaced) && context.request.range.end.since(end) > Duration::from_secs(120);
         // A series that is bad from its first value has no known start, unless it is a new instance that was compared
         // with an older one.
         let is_seen_to_begin = from > 0 || (self.usual() != Some(usual));
@@ -383,8 +426,7 @@ impl Reader<'_> {
             ((last_ms - first_ms) / i64::try_from(steps).unwrap_or(1) + STEP_MS_MIN / 2) / STEP_MS_MIN * STEP_MS_MIN;
         let step_ms = step_ms.max(STEP_MS_MIN);
         let watch = self.context.guard.for_series();
-        let settings = Settings::default();
-        let engine = Engine { source: self.metrics, watch: &watch, workers: &watch, settings: &settings };
+        let engine = Engine { source: self.metrics, watch: &watch, workers: &watch, settings: &self.settings };
         // Steps are aligned to multiples of their length, so the last one may be nearly a step old. A second evaluation
         // adds the value at the end of the range.
         let first_ms = (first_ms.div_euclid(step_ms) * step_ms).min(last_ms);
@@ -412,12 +454,12 @@ impl Reader<'_> {
     }
 
     /// One series for each instance, from the first query that has it.
-    fn by_instance(&self, templates: &[&str]) -> Vec<Series> {
+    fn by_instance(&self, templates: &[&str], steps: usize) -> Vec<Series> {
         let mut all: Vec<Series> = Vec::new();
         for template in templates {
             let known: std::collections::HashSet<Instance> =
                 all.iter().map(|series| instance_from_labels(&series.labels).0).collect();
-            let found = self.series(&format!("max by ({}) ({template})", INSTANCE.join(", ")), CELLS);
+            let found = self.series(&format!("max by ({}) ({template})", INSTANCE.join(", ")), steps);
             all.extend(found.into_iter().filter(|series| !known.contains(&instance_from_labels(&series.labels).0)));
         }
         all
@@ -425,8 +467,8 @@ impl Reader<'_> {
 
     /// The share of its limit that each instance uses. Exporters give usage and limits different labels, so they are paired here.
     fn shares(&self, shares: &[&str], usages: &[&str], limits: &[&str]) -> Vec<Series> {
-        let mut all = self.by_instance(shares);
-        let limits = self.by_instance(limits);
+        let mut all = self.by_instance(shares, CELLS);
+        let limits = self.by_instance(limits, CELLS);
         let mut by_instance: HashMap<Instance, Vec<&Series>> = HashMap::new();
         for limit in &limits {
             by_instance.entry(instance_from_labels(&limit.labels).0).or_default().push(limit);
@@ -434,7 +476,7 @@ impl Reader<'_> {
         for series in &all {
             by_instance.remove(&instance_from_labels(&series.labels).0);
         }
-        for usage in if by_instance.is_empty() { Vec::new() } else { self.by_instance(usages) } {
+        for usage in if by_instance.is_empty() { Vec::new() } else { self.by_instance(usages, CELLS) } {
             let (instance, container) = instance_from_labels(&usage.labels);
             let instance_limits = by_instance.get(&instance).into_iter().flatten();
             // A limit applies if it is for the same container, or if either series names no container. Of several

@@ -1,7 +1,7 @@
 //! A sample of whole traces with their log lines, for everything that counts by operation cannot show.
 //!
 //! A small store is read completely. Of a large one, a few short slices of time are read, closer together towards the end, and
-//! then the traces of some examples.
+//! then the failed spans of the latest episodes and the traces of some examples.
 //!
 //! Always true:
 //! - rates are taken from slices only, since examples were chosen for being bad;
@@ -14,17 +14,18 @@ mod spans;
 mod tree;
 
 pub(crate) use lines::{SampledLine, shape_key};
-pub(crate) use spans::{SampledSpan, StatusCode};
+pub(crate) use spans::{Instance, SampledSpan, StatusCode};
 
+use crate::cause::Cause;
 use crate::context::FindingsContext;
-use crate::episodes::whole;
+use crate::episodes::{Cell, whole};
 use crate::operations::{Example, Operation, TimeSeriesSet, spread};
 use crate::sources::FindingsSources;
 use basics::{Reservation, TextHash, Timestamp};
 use executor::QueryError;
-use executor::scanning::{scan_all, trace_id_filter};
+use executor::scanning::trace_id_filter;
 use insights::grid::CELLS;
-use model::{Filter, SpanKind, TimeRange, TraceId};
+use model::{Filter, Signal, SpanKind, TimeRange, TraceId};
 use record_store::Snapshot;
 use record_store::traffic::{Classes, SpanClass};
 use std::collections::{BTreeMap, HashMap};
@@ -48,6 +49,17 @@ const PRODUCER_LOOKBACK: Duration = Duration::from_secs(30 * 60);
 /// Consumers whose producers are looked for.
 const CONSUMERS_MAX: usize = 4;
 
+/// Which spans a read selects.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Extent {
+    /// All of its time.
+    Slice,
+    /// All of some traces.
+    Traces,
+    /// Those that failed.
+    Failures,
+}
+
 /// Stands for no span.
 const NONE: u32 = u32::MAX;
 
@@ -58,8 +70,11 @@ pub(crate) struct Sample {
     pub(crate) lines: Vec<SampledLine>,
     /// The text of one line for each [`SampledLine::statement`].
     pub(crate) statements: HashMap<u64, Box<str>, TextHash>,
-    /// Exceptions, each as the field that names it and its type.
-    pub(crate) exceptions: Vec<(&'static str, Box<str>)>,
+    /// The instances that have sent the spans.
+    pub(crate) instances: HashMap<u64, Instance>,
+    causes: Vec<Cause>,
+    /// The times of which all failed spans were read.
+    failures_read: Vec<TimeRange>,
     /// The times that were read completely, ascending.
     pub(crate) slices: Vec<TimeRange>,
     /// All of the examined time was read.
@@ -88,9 +103,7 @@ impl Sample {
         wanted: &[usize],
     ) -> Result<Sample, QueryError> {
         let settled = context.guard.now().saturating_sub(SETTLE);
-        // A complete read may take at most a quarter of the free query memory.
-        let affordable = context.guard.free_bytes() / (4 * spans::SPAN_BYTES);
-        let is_complete = time_series.spans + log_records / 2 <= WHOLE_SPANS_MAX.min(affordable);
+        let is_complete = time_series.spans + log_records / 2 <= WHOLE_SPANS_MAX.min(affordable_spans(context));
         let slices = if is_complete {
             vec![context.window()]
         } else {
@@ -99,7 +112,7 @@ impl Sample {
         let mut sample = Sample { is_complete, settled: settled.0, ..Sample::default() };
         if !time_series.all.is_empty() {
             for slice in &slices {
-                if !sample.add_spans(context, sources.spans, &Filter::All, *slice, Some(*slice))? {
+                if !sample.add_spans(context, sources.spans, &Filter::All, *slice, Extent::Slice)? {
                     return Ok(Sample::default());
                 }
             }
@@ -117,6 +130,67 @@ impl Sample {
         sample.link();
         sample.add_producers(context, sources.spans)?;
         Ok(sample)
+    }
+
+    /// Adds all failed spans of some times.
+    pub(crate) fn add_failures(
+        &mut self,
+        context: &mut FindingsContext<'_>,
+        spans: &Snapshot,
+        times: &[TimeRange],
+    ) -> Result<(), QueryError> {
+        if self.is_complete || times.is_empty() {
+            return Ok(());
+        }
+        let Some(failed) = context.parse("status:error", Signal::Spans) else { return Ok(()) };
+        for range in times {
+            if self.add_spans(context, spans, &failed, *range, Extent::Failures)? {
+                self.failures_read.push(*range);
+            }
+        }
+        self.link();
+        Ok(())
+    }
+
+    /// Whether it has every failed span of a time.
+    pub(crate) fn has_all_failures(&self, time: TimeRange) -> bool {
+        self.is_complete || self.failures_read.iter().any(|read| read.start <= time.start && time.end <= read.end)
+    }
+
+    /// Why a span failed; `None` if it did not.
+    pub(crate) fn cause(&self, at: usize) -> Option<&Cause> {
+        if !self.class(at).is_error {
+            return None;
+        }
+        Some(self.spans[at].cause.map_or(&Cause::Unknown, |index| &self.causes[usize::from(index)]))
+    }
+
+    /// The spans of an operation that failed in a range, the earliest first, each with its cause.
+    pub(crate) fn failures(
+        &self,
+        operation: &Operation,
+        range: TimeRange,
+    ) -> impl Iterator<Item = (usize, &Cause)> + use<'_> {
+        self.spans(operation, range).iter().filter_map(|at| Some((*at, self.cause(*at)?)))
+    }
+
+    /// The failures of an operation that `is_counted` selects, cell by cell. Where they were not all read, every failure counts.
+    pub(crate) fn failure_cells(
+        &self,
+        context: &FindingsContext<'_>,
+        operation: &Operation,
+        mut cells: Vec<Cell>,
+        is_counted: &dyn Fn(&Cause) -> bool,
+    ) -> Vec<Cell> {
+        for (at, cause) in self.failures(operation, TimeRange::ALL) {
+            if !is_counted(cause)
+                && let Some(cell) = context.grid.cell(self.spans[at].start)
+                && self.has_all_failures(context.cell_times(cell..cell + 1))
+            {
+                cells[cell].bad = cells[cell].bad.saturating_sub(1);
+            }
+        }
+        cells
     }
 
     /// Adds the traces of examples.
@@ -140,7 +214,7 @@ impl Sample {
             by_times.entry((start, end)).or_default().extend(TraceId::new(example.trace).map(trace_id_filter));
         }
         for ((start, end), of_any) in by_times {
-            self.add_spans(context, spans, &Filter::Or(of_any), TimeRange { start, end }, None)?;
+            self.add_spans(context, spans, &Filter::Or(of_any), TimeRange { start, end }, Extent::Traces)?;
         }
         if !examples.is_empty() {
             self.link();
@@ -168,39 +242,47 @@ impl Sample {
             orphans.filter_map(|at| TraceId::new(self.spans[at].trace_id)).map(trace_id_filter).collect();
         if !of_any.is_empty() {
             let range = TimeRange { start: recent.saturating_sub(PRODUCER_LOOKBACK), ..context.window() };
-            self.add_spans(context, spans, &Filter::Or(of_any), range, None)?;
+            self.add_spans(context, spans, &Filter::Or(of_any), range, Extent::Traces)?;
             self.link();
         }
         Ok(())
     }
 
-    /// Adds the spans of a slice, or else whole traces. False if they could not all be read.
+    /// Adds the spans that a filter selects. False if they could not all be read.
     fn add_spans(
         &mut self,
         context: &mut FindingsContext<'_>,
         snapshot: &Snapshot,
         filter: &Filter,
         range: TimeRange,
-        slice: Option<TimeRange>,
+        extent: Extent,
     ) -> Result<bool, QueryError> {
-        let mut scan = scan_all(snapshot, filter, range, context.guard, || Ok(spans::Reader::new()))?;
-        if !context.count(0, scan.cut_short, scan.work) {
-            return Ok(false);
+        let name = format!("{filter:?}");
+        let mut pieces = Vec::new();
+        for piece in context.pieces(snapshot, range) {
+            let Some(readers) = context.cached(&piece, &name, |context| spans::read(context, &piece, filter))? else {
+                return Ok(false);
+            };
+            let bytes = readers.iter().map(|read| read.held).sum();
+            let Some(memory) = context.reserve(bytes)? else { return Ok(false) };
+            self.memory.push(memory);
+            pieces.push(readers);
         }
-        self.memory.append(&mut scan.memory);
-        for read in scan.outputs {
+        self.by_key.reserve(pieces.iter().flat_map(|readers| readers.iter()).map(|read| read.spans.len()).sum());
+        for read in pieces.iter().flat_map(|readers| readers.iter()) {
             let classes = self.classes.absorb(&read.classifier.classes);
-            let exceptions: Vec<u16> = read
-                .exceptions
-                .into_iter()
-                .map(|exception| spans::exception_index(&mut self.exceptions, exception))
-                .collect();
-            self.by_key.reserve(read.spans.len());
-            for mut span in read.spans {
+            let causes: Vec<Option<u16>> =
+                read.causes.iter().cloned().map(|cause| spans::cause_index(&mut self.causes, cause)).collect();
+            self.instances.extend(read.instances.clone());
+            for mut span in read.spans.iter().copied() {
                 span.class = classes[span.class as usize];
-                span.exception = span.exception.map(|number| exceptions[usize::from(number)]);
-                span.is_in_slice = slice.is_some();
-                span.is_whole = slice.is_none_or(|slice| span.end() <= slice.end.0 || self.is_complete);
+                span.cause = span.cause.and_then(|number| causes[usize::from(number)]);
+                span.is_in_slice = extent == Extent::Slice;
+                span.is_whole = match extent {
+                    Extent::Slice => span.end() <= range.end.0 || self.is_complete,
+                    Extent::Traces => true,
+                    Extent::Failures => false,
+                };
                 let next = u32::try_from(self.spans.len()).expect("the sample is limited");
                 // An example's trace may repeat spans of a slice. The first copy is kept, so it still counts for rates,
                 // and becomes whole.
@@ -257,6 +339,11 @@ impl Sample {
         let before = self.slices.iter().rev().find(|slice| slice.end <= context.grid.time(cell));
         before.and_then(|slice| context.grid.cell(slice.end.0)).unwrap_or(cell)
     }
+}
+
+/// How many spans one read may add: it takes at most a quarter of the free query memory.
+pub(crate) fn affordable_spans(context: &FindingsContext<'_>) -> u64 {
+    context.guard.free_bytes() / (4 * spans::SPAN_BYTES)
 }
 
 /// Each slice is at the end of its cell, and is as long as [`SLICE_SPANS`] take there.

@@ -1,6 +1,7 @@
 //! What records have in common that others of their service do not: a version, a machine, a server that they call.
 
 use model::{Record, Value};
+use std::borrow::Borrow;
 
 /// An attribute with one value.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -27,7 +28,7 @@ const SHARED_MAX: usize = 5;
 
 /// The attributes for which nearly all of `those` share one value while many of the others have a different one. Values
 /// that occur in `headline` are left out.
-pub(crate) fn shared(those: &[Record], others: &[Record], headline: &str) -> Vec<SharedValue> {
+pub(crate) fn shared(those: &[Record], others: &[impl Borrow<Record>], headline: &str) -> Vec<SharedValue> {
     let Some(example) = those.first() else { return Vec::new() };
     let stream = &example.stream;
     let attributes = example.attributes.iter().chain(&stream.scope).chain(&stream.resource);
@@ -40,7 +41,7 @@ pub(crate) fn shared(those: &[Record], others: &[Record], headline: &str) -> Vec
             continue;
         }
         let have_it = those.iter().filter(|record| record.attribute(key) == Some(value)).count();
-        let other_values: Vec<&Value> = others.iter().filter_map(|record| record.attribute(key)).collect();
+        let other_values: Vec<&Value> = others.iter().filter_map(|record| record.borrow().attribute(key)).collect();
         let have_another = other_values.iter().filter(|other| **other != value).count();
         // Records that lack the attribute are not counted as different. Otherwise every attribute that only failures
         // have, such as an error type, would be named.
@@ -62,6 +63,8 @@ pub(crate) fn value_text(value: &Value) -> Option<Box<str>> {
         Value::Str(text) if (1..=VALUE_BYTES_MAX).contains(&text.len()) => Some(text.clone()),
         Value::Int(number) => Some(number.to_string().into()),
         Value::Bool(is_true) => Some(is_true.to_string().into()),
+        // A captured header is a list, nearly always of one text. A search for the text finds it.
+        Value::Array(items) if items.len() == 1 => value_text(&items[0]),
         _ => None,
     }
 }

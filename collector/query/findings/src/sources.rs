@@ -1,5 +1,6 @@
 //! The data that a search for findings reads.
 
+use crate::cache::TenantCache;
 use crate::tracked_incident::TrackedIncident;
 use basics::Timestamp;
 use insights::newest;
@@ -19,6 +20,8 @@ pub struct FindingsSources<'a> {
     pub tracked: &'a [TrackedIncident],
     /// Set for a look that a [`Watcher`](crate::Watcher) follows. Only such a look ends tracked findings.
     pub watch: Option<Watch>,
+    /// What earlier searches have read.
+    pub cache: Option<TenantCache<'a>>,
 }
 
 /// What a watcher knows beyond the data.
@@ -31,7 +34,7 @@ pub struct Watch {
 impl<'a> FindingsSources<'a> {
     /// Log records and spans, without metrics and without tracked incidents.
     pub fn new(logs: &'a Snapshot, spans: &'a Snapshot) -> FindingsSources<'a> {
-        FindingsSources { logs, spans, metrics: None, tracked: &[], watch: None }
+        FindingsSources { logs, spans, metrics: None, tracked: &[], watch: None, cache: None }
     }
 
     /// The time of the newest log record or span, or after it.

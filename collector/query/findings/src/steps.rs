@@ -1,13 +1,16 @@
 //! Finds requests that skip a call, a span or a log line which they used to have, and yet do not fail.
 //!
 //! A swallowed exception or a wrong result often shows in no other way. Each trace counts once for each operation.
+//! [`frequent`] finds the opposite: a costly step that most requests used to skip.
+
+mod frequent;
 
 use crate::context::FindingsContext;
-use crate::episodes::{Cell, Episode, shift, sum};
+use crate::episodes::{Cell, Episode, LIKELIER_CONFIRMING, shift, shifted, sum};
 use crate::evidence::Evidence;
 use crate::fault::{Detail, DetailKind, Fault, FaultKind};
-use crate::incidents::RelatedFinding;
 use crate::measured::counted;
+use crate::related::RelatedFinding;
 use crate::releases::Release;
 use crate::sample::Sample;
 use basics::Timestamp;
@@ -21,6 +24,8 @@ const USUAL_MIN: f64 = 0.5;
 /// and the part of that share below which it is missing.
 /// A higher value would report small changes in the mix of requests, such as in the hit rate of a cache.
 const PART_MAX: f64 = 0.7;
+/// A step fades if its share falls to this part from the first third of a time to the last.
+const FADING_PART: f64 = 0.75;
 /// Most steps that a finding names.
 const NAMED_MAX: usize = 3;
 /// Most services that are reported.
@@ -56,14 +61,42 @@ struct MissingStep {
     lacking: Vec<usize>,
 }
 
-pub(crate) fn missing(
+/// How often the requests of an operation have a step.
+struct StepSeries {
+    operation: usize,
+    step: Step,
+    /// Its bad ones are the requests without the step.
+    cells: Vec<Cell>,
+    /// The requests, the earliest first: each as its cell, its span, and whether it has the step.
+    requests: Vec<(usize, usize, bool)>,
+}
+
+/// Finds the steps that have become rare, and those that have become frequent.
+pub(crate) fn changed(
     context: &mut FindingsContext<'_>,
     evidence: Evidence<'_>,
     releases: &[Release],
 ) -> Result<Vec<RelatedFinding>, QueryError> {
+    let mut lacking = Vec::new();
+    let mut rising = Vec::new();
+    for_each_step(context, evidence.sample, &mut |series| {
+        lacking.extend(find_missing(context, evidence.sample, series));
+        rising.extend(frequent::find(context, evidence, series));
+    });
+    let mut found = frequent::faults(context, evidence, rising)?;
+    found.extend(missing(context, evidence, releases, lacking)?);
+    Ok(found)
+}
+
+fn missing(
+    context: &mut FindingsContext<'_>,
+    evidence: Evidence<'_>,
+    releases: &[Release],
+    steps: Vec<MissingStep>,
+) -> Result<Vec<RelatedFinding>, QueryError> {
     let sample = evidence.sample;
     let mut by_service: BTreeMap<&str, Vec<MissingStep>> = BTreeMap::new();
-    for missing in all_missing(context, sample) {
+    for missing in steps {
         let service = &*sample.operations[missing.operation].service;
         let since = context.grid.time(missing.episode.from);
         if matches!(missing.step, Step::Span(_))
@@ -79,6 +112,7 @@ pub(crate) fn missing(
         all.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
     }
     services.sort_by(|left, right| right[0].episode.likelier.total_cmp(&left[0].episode.likelier));
+    context.has_more |= services.len() > SERVICES_MAX;
     let mut found = Vec::new();
     for all in services.iter().take(SERVICES_MAX) {
         // A call says more than the line that logs it.
@@ -160,7 +194,8 @@ fn step_name(sample: &Sample, step: Step) -> Box<str> {
     }
 }
 
-fn all_missing(context: &FindingsContext<'_>, sample: &Sample) -> Vec<MissingStep> {
+/// Calls `each` for every step that some requests of an operation have and others lack.
+fn for_each_step(context: &FindingsContext<'_>, sample: &Sample, each: &mut dyn FnMut(&StepSeries)) {
     let (requests, mut steps) = steps_of_requests(context, sample);
     steps.sort_unstable();
     steps.dedup();
@@ -174,42 +209,69 @@ fn all_missing(context: &FindingsContext<'_>, sample: &Sample) -> Vec<MissingSte
         .filter(|(_, step, _)| matches!(step, Step::Line(_)))
         .map(|(operation, _, index)| (&*sample.operations[*operation].service, requests[*index].cell))
         .collect();
-    let missing = steps.chunk_by(|current, next| (current.0, current.1) == (next.0, next.1)).filter_map(|having| {
+    for having in steps.chunk_by(|current, next| (current.0, current.1) == (next.0, next.1)) {
         let (operation, step, _) = having[0];
         let own_requests = &by_operation[&operation];
         let service = &*sample.operations[operation].service;
         if having.len() < 5 || having.len() == own_requests.len() {
-            return None;
+            continue;
         }
-        let counts =
-            |index: &&usize| matches!(step, Step::Span(_)) || logging.contains(&(service, requests[**index].cell));
-        let lacks = |index: usize| having.binary_search(&(operation, step, index)).is_err();
-        let mut cells = vec![Cell::default(); CELLS];
-        for index in own_requests.iter().filter(counts) {
-            let cell = &mut cells[requests[*index].cell];
-            *cell = cell.and(Cell { all: 1, bad: u64::from(lacks(*index)) });
+        let mut series = StepSeries { operation, step, cells: vec![Cell::default(); CELLS], requests: Vec::new() };
+        for index in own_requests {
+            let Request { cell, span, .. } = requests[*index];
+            if matches!(step, Step::Span(_)) || logging.contains(&(service, cell)) {
+                let has_step = having.binary_search_by_key(index, |(.., request)| *request).is_ok();
+                series.cells[cell] = series.cells[cell].and(Cell { all: 1, bad: u64::from(!has_step) });
+                series.requests.push((cell, span, has_step));
+            }
         }
-        let (episode, before) = shift(cells.clone(), context.range_from(), 1.0 - PART_MAX, context.likelier_min)?;
-        let now = episode.within.inverted().share();
-        let usual = before.inverted().share();
-        // A step that came and went is not missing.
-        let was_always = sum(&cells[..episode.from]).inverted().share() >= USUAL_MIN;
-        let is_within = |index: &usize| (episode.from..episode.until).contains(&requests[*index].cell) && lacks(*index);
-        (was_always && now < PART_MAX * usual).then(|| MissingStep {
-            operation,
-            step,
-            episode,
-            before,
-            lacking: own_requests
-                .iter()
-                .filter(counts)
-                .copied()
-                .filter(is_within)
-                .map(|index| requests[index].span)
-                .collect(),
-        })
-    });
-    missing.collect()
+        each(&series);
+    }
+}
+
+fn find_missing(context: &FindingsContext<'_>, sample: &Sample, series: &StepSeries) -> Option<MissingStep> {
+    let (episode, before) = shift(series.cells.clone(), context.range_from(), 1.0 - PART_MAX, context.likelier_min)?;
+    // A step that came and went is not missing.
+    let was_always = sum(&series.cells[..episode.from]).inverted().share() >= USUAL_MIN;
+    if !was_always || episode.within.inverted().share() >= PART_MAX * before.inverted().share() {
+        return None;
+    }
+    let lacking: Vec<usize> =
+        series.within(episode).iter().filter(|(.., has_step)| !has_step).map(|(_, span, _)| *span).collect();
+    let earlier = series.within(Episode { from: 0, until: episode.from, ..episode });
+    // A cache warms up if the requests end with a read from it, or if the step has been fading from the start.
+    let is_cached = lacking.last().is_some_and(|request| ends_in_cache(sample, *request));
+    if is_cached || is_fading(earlier) {
+        return None;
+    }
+    Some(MissingStep { operation: series.operation, step: series.step, episode, before, lacking })
+}
+
+impl StepSeries {
+    fn within(&self, episode: Episode) -> &[(usize, usize, bool)] {
+        let from = self.requests.partition_point(|(cell, ..)| *cell < episode.from);
+        let until = self.requests.partition_point(|(cell, ..)| *cell < episode.until);
+        &self.requests[from..until]
+    }
+}
+
+/// Whether the last third of these requests have their step clearly less often than the first.
+fn is_fading(requests: &[(usize, usize, bool)]) -> bool {
+    let third = requests.len() / 3;
+    let [first, last] = [&requests[..third], &requests[requests.len() - third..]].map(count_having);
+    last.share() < FADING_PART * first.share() && shifted(first, last) >= LIKELIER_CONFIRMING / 2.0
+}
+
+/// Counts requests, with those that have the step as the bad ones.
+fn count_having(requests: &[(usize, usize, bool)]) -> Cell {
+    Cell { all: requests.len() as u64, bad: requests.iter().filter(|(.., has_step)| *has_step).count() as u64 }
+}
+
+/// Whether the last call of a request goes to a cache.
+fn ends_in_cache(sample: &Sample, request: usize) -> bool {
+    let spans = sample.walk(request, |inner| sample.is_one_service(inner, request)).into_iter();
+    let last = spans.filter(|at| sample.operation(*at).is_outgoing()).max_by_key(|at| sample.spans[*at].start);
+    last.and_then(|at| sample.operation(at).peer.as_ref()).is_some_and(|peer| peer.kind == model::PeerKind::Cache)
 }
 
 /// The requests that succeeded, and their steps: each as the operation, the step and the index of the request.

@@ -4,14 +4,14 @@
 //! is compared with the time in which any sender was heard, so an outage of the collector stops nothing.
 
 use crate::context::FindingsContext;
-use crate::described::sample;
-use crate::episodes::Episode;
+use crate::described::last_time;
+use crate::episodes::runs;
 use crate::evidence::Evidence;
 use crate::fault::{CallTarget, Detail, DetailKind, Fault, FaultKind};
-use crate::incidents::RelatedFinding;
 use crate::measured::{count_matches, counted};
-use crate::operations::{Operation, spread};
+use crate::operations::{OWN_SERVICE, Operation, spread};
 use crate::origin;
+use crate::related::RelatedFinding;
 use basics::Timestamp;
 use executor::QueryError;
 use insights::grid::CELLS;
@@ -37,8 +37,6 @@ const PAUSES_TIMES: f64 = 3.0;
 const SENDERS_SAMPLED: usize = 50;
 /// Most stops that are counted.
 const STOPS_MAX: usize = 100;
-/// The service whose spans the queue-bridge reports. Its backlogs come from its metrics, which name the subscription.
-const OWN_SERVICE: &str = "outrigger";
 
 /// The requests of a service, or its messages from one queue.
 struct Work<'a> {
@@ -62,6 +60,7 @@ pub(crate) fn stops(
     let end = context.grid.last_cell() + 1;
     let services: BTreeSet<&str> = evidence.time_series.all.keys().map(|operation| &*operation.service).collect();
     let mut found = Vec::new();
+    // The queue-bridge's backlogs come from its metrics, which name the subscription.
     for service in services.into_iter().filter(|service| *service != OWN_SERVICE) {
         // Each queue is examined separately, because a consumer may hang while its service still handles other work.
         let mut groups: BTreeMap<(SpanKind, Option<&Peer>), Vec<&Operation>> = BTreeMap::new();
@@ -108,16 +107,6 @@ fn seconds_heard(context: &FindingsContext<'_>, heard: &[bool; CELLS]) -> [f64; 
     seconds
 }
 
-/// The longest runs of cells that have a property.
-fn runs(cells: Range<usize>, has: impl Fn(usize) -> bool) -> impl Iterator<Item = Range<usize>> {
-    let mut from = cells.start;
-    std::iter::from_fn(move || {
-        let start = (from..cells.end).find(|cell| has(*cell))?;
-        from = (start..cells.end).find(|cell| !has(*cell)).unwrap_or(cells.end);
-        Some(start..from)
-    })
-}
-
 fn operation_counts<'a>(evidence: Evidence<'_>, operations: impl Iterator<Item = &'a Operation>) -> [f64; CELLS] {
     let mut counts = [0.0; CELLS];
     let time_series = operations.filter_map(|operation| evidence.time_series.get(operation));
@@ -142,7 +131,7 @@ impl<'a> Work<'a> {
         let sample = evidence.sample;
         let queue = &self.operations[0].peer;
         let all = self.operations.iter().flat_map(|operation| sample.spans(operation, TimeRange::ALL)).copied();
-        let examined = spread(all.collect(), SENDERS_SAMPLED);
+        let examined = spread(all.filter(|at| sample.spans[*at].is_whole).collect(), SENDERS_SAMPLED);
         let senders: Vec<&Operation> = examined
             .iter()
             .filter_map(|at| {
@@ -152,17 +141,18 @@ impl<'a> Work<'a> {
             .collect();
         // If most of the work has a traced sender, those senders are the reference. A consumer whose traces are not
         // linked to their producers is compared with everything that is sent to its queue.
-        if senders.len() * 2 > examined.len() {
-            self.senders = senders.into_iter().collect();
-        } else if self.operations[0].kind == SpanKind::Consumer && queue.is_some() {
-            self.senders = evidence
-                .time_series
-                .all
-                .keys()
-                .filter(|operation: &&Operation| {
+        if self.operations[0].kind == SpanKind::Consumer && queue.is_some() {
+            let all = evidence.time_series.all.keys();
+            self.senders = all
+                .filter(|operation| {
                     operation.kind == SpanKind::Producer && operation.peer == *queue && !operation.is_duplicate
                 })
                 .collect();
+        }
+        // A message may carry the context of the request that sent it. That request goes on failing when nothing is sent.
+        let are_better = self.senders.is_empty() || senders.iter().all(|sender| sender.kind == SpanKind::Producer);
+        if senders.len() * 2 > examined.len() && are_better {
+            self.senders = senders.into_iter().collect();
         }
         if !self.senders.is_empty() {
             self.reference = operation_counts(evidence, self.senders.iter().copied());
@@ -284,10 +274,10 @@ fn silent(
     }
     let mut fault = work.fault(evidence, FaultKind::Silence, Timestamp::MIN);
     // Narrow the cells down to the exact time between the last request and the next one.
-    let before = cell_times(context, cells.start - 1);
-    let after = cell_times(context, cells.end);
-    let Some(last) = sample(context, evidence, &fault.query, before, 1)?.pop() else { return Ok(None) };
-    fault.since = Timestamp(last.position.time.0.saturating_add(1));
+    let before = context.cell_times(cells.start - 1..cells.start);
+    let after = context.cell_times(cells.end..cells.end + 1);
+    let Some(last) = last_time(context, evidence, &fault.query, before)? else { return Ok(None) };
+    fault.since = Timestamp(last.0.saturating_add(1));
     if cells.end <= context.grid.last_cell() {
         let next =
             count_matches(context, evidence.spans, &fault.query, after)?.and_then(|(_, times)| times.first().copied());
@@ -321,11 +311,6 @@ fn silent(
     });
     count_sent(context, evidence, &mut fault)?;
     Ok(Some(fault))
-}
-
-/// Returns the time range of a single cell.
-fn cell_times(context: &FindingsContext<'_>, from: usize) -> TimeRange {
-    context.times(Episode { from, until: from + 1, within: Default::default(), likelier: 0.0 })
 }
 
 /// Counts what was sent to a silent service meanwhile.

@@ -1,10 +1,14 @@
+mod afternoons;
+mod cache;
 mod causes;
 mod environments;
 mod exceptions;
 mod fleet;
 mod life;
+mod live;
 mod numbers;
 mod recorded;
+mod runtimes;
 mod scene;
 mod sidecars;
 mod statements;
@@ -255,7 +259,10 @@ fn calls_that_a_breaker_refuses_are_named_at_the_service_they_were_meant_for() {
     let refused = result.faults.iter().find(|fault| fault.caller.is_some()).expect("the calls in vain are told");
     assert_eq!(refused.caller, Some(Caller { name: "checkout".into(), is_refused: true }));
     assert_eq!(refused.passed_on_by, ["checkout".into()]);
-    assert_eq!(refused.query, "service=checkout kind=client name=POST server.address=stock status:error");
+    assert_eq!(
+        refused.query,
+        "service=checkout kind=client name=POST server.address=stock status:error http.response.status_code=503"
+    );
 }
 
 #[test]

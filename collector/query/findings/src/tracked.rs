@@ -2,34 +2,41 @@
 //!
 //! Always true:
 //! - a tracked finding keeps its id, its start and its baseline when the examined time has moved past them;
-//! - it ends only when its work is seen to go well. Missing data is not recovery.
+//! - it ends only when its work is seen to go well. Missing data is not recovery;
+//! - the symptoms of a tracked fault are not tracked themselves, since the next fault may have the same ones.
 //!
 //! Start at [`merge`]. [`super::life`] decides what is tracked.
 
 use crate::context::{FindingsContext, QUIET_CASES};
 use crate::described::sample;
-use crate::episodes::{Cell, LIKELIER_CONFIRMING, is_confirmed};
+use crate::episodes::{BAD_MIN, Cell, LIKELIER_CONFIRMING, is_confirmed};
 use crate::evidence::Evidence;
-use crate::fault::{DetailKind, Fault, FaultKind, begin_together};
+use crate::fault::{DetailKind, Fault, FaultKind, MESSAGE_ID_KEY, distance};
 use crate::finding::{Finding, NewPattern};
-use crate::incidents::RelatedFinding;
 use crate::measured::{count_matches, measure};
 use crate::messages::range_tail;
+use crate::periods::count_from;
 use crate::readings::Readings;
+use crate::related::RelatedFinding;
 use crate::sources::FindingsSources;
 use crate::stops::count_sent;
+use crate::tracked_incident::TrackedIncident;
 use crate::waits::median_wait;
 use basics::Timestamp;
 use executor::QueryError;
 use insights::query_text::for_service;
-use model::{Signal, TimeRange};
+use model::TimeRange;
 use std::time::Duration;
 
-/// Work must go well for this long, by how often the incident has come back.
-/// The times grow so that a flapping fault stays one open incident, and is not notified again and again.
-const CALM: [Duration; 3] = [Duration::from_secs(2 * 60), Duration::from_secs(10 * 60), Duration::from_secs(30 * 60)];
-/// Rare work is watched for these multiples of that time, until it has enough spans.
-const CALM_TIMES: [u32; 4] = [1, 3, 10, 30];
+/// Work must go well for the first of these times. An incident that has come back needs the second, and so does trouble that was
+/// rare: with [`SETTLE`] and the interval between checks, that still ends an incident within five minutes.
+const CALM: [Duration; 2] = [Duration::from_secs(2 * 60), Duration::from_secs(4 * 60)];
+/// Work that has hardly any spans is watched for these times too, until it has enough.
+const LONG_CALM: [Duration; 2] = [Duration::from_secs(20 * 60), Duration::from_secs(60 * 60)];
+/// Trouble that has come back this often is a loop, whose pauses are no recovery.
+const LOOP_RECURRENCES: u8 = 3;
+/// The start of a finding moves by up to this much as late spans arrive, or with the width of the cells.
+const START_MOVES: Duration = Duration::from_secs(45);
 /// The slow spans of the last seconds have not ended yet.
 const SETTLE: Duration = Duration::from_secs(15);
 /// The minutes in which a pause of a dismissed finding is looked for.
@@ -66,50 +73,46 @@ pub(crate) fn merge(
     let (open, closed): (Vec<_>, Vec<_>) =
         checks.sources.tracked.iter().partition(|incident| incident.closed.is_none());
     let incidents = open.into_iter().chain(closed);
-    let tracked_findings =
-        incidents.flat_map(|incident| incident.findings.iter().map(move |finding| (incident, finding)));
-    for (incident, tracked) in tracked_findings {
-        let is_same = |found: &RelatedFinding| is_unclaimed(tracked, found) && found.finding.is_same_as(tracked);
-        let may_refine =
-            found.iter().filter(|candidate| is_same(candidate) || is_refinement(tracked, candidate)).count() == 1;
-        // Take out the detected findings that are this tracked one, and keep the one that lasts longest.
-        let detected = found
-            .extract_if(.., |candidate| is_same(candidate) || (may_refine && is_refinement(tracked, candidate)))
-            .collect::<Vec<RelatedFinding>>()
-            .into_iter()
-            .max_by_key(|candidate| candidate.finding.times().end);
-        let goes_on = detected.as_ref().is_some_and(|candidate| candidate.finding.until().is_none());
-        let calm = CALM[usize::from(incident.recurrences).min(CALM.len() - 1)];
-        let is_silence = tracked.fault().is_some_and(|fault| fault.kind == FaultKind::Silence);
-        // Decide when the finding ended; `None` means that it is ongoing.
+    let tracked_findings = incidents.flat_map(|incident| incident.followed().map(move |finding| (incident, finding)));
+    // All take their detected findings first. One that began with a tracked finding must not go to another that it merely resembles.
+    let mut claims: Vec<_> = tracked_findings.map(|(incident, tracked)| (incident, tracked, Vec::new())).collect();
+    for is_claimed in [has_same_start, is_continuation] {
+        for (_, tracked, detected) in &mut claims {
+            detected.extend(found.extract_if(.., |candidate| {
+                is_unclaimed(tracked, candidate) && is_claimed(tracked, &candidate.finding)
+            }));
+        }
+    }
+    let starts: Vec<Finding> = claims.iter().map(|(_, tracked, _)| (*tracked).clone()).collect();
+    for (incident, tracked, mut detected) in claims {
+        if detected.is_empty() && found.iter().filter(|candidate| is_refinement(tracked, candidate)).count() == 1 {
+            detected.extend(found.extract_if(.., |candidate| is_refinement(tracked, candidate)));
+        }
+        let mut detected = detected.into_iter().max_by_key(|candidate| candidate.finding.active_time().end);
+        let seen =
+            detected.as_ref().map(|candidate| &candidate.finding).filter(|seen| !is_peak(tracked, seen)).cloned();
+        let seen = seen.as_ref();
+        // A later fault must not count for it. Without one, failures with another cause keep it open: nothing else reports them.
+        let mut tracked = tracked.clone();
+        let has_successor = starts.iter().any(|other| is_successor(&tracked, tracked.since(), other));
+        if let Finding::Fault(fault) = &mut tracked
+            && fault.until.is_none()
+            && has_successor
+        {
+            fault.narrow();
+        }
+        let tracked = &tracked;
         let until = match tracked.until() {
             // The range lies in the past, and the finding was still ongoing at its end.
             Some(until) if until >= range.end => None,
-            // An ended finding is back only if it is clearly bad again. One that a person closed must also have paused
-            // since, or it would reopen at once.
-            Some(until) if goes_on && (!incident.is_dismissed || has_paused(context, checks, tracked, until)?) => {
-                if !matches!(health(context, checks, tracked, CALM[0]), Ok(Health::Bad)) { Some(until) } else { None }
+            Some(until) => {
+                let is_open_again = starts.iter().any(|other| other.until().is_none() && other.is_same_as(tracked));
+                if !is_open_again && let Some(again) = recurrence(context, checks, incident, tracked, seen)? {
+                    found.extend(detected.take().map(|candidate| candidate.with(again)));
+                }
+                Some(until)
             }
-            Some(until) => Some(until),
-            // The first request ends a silence.
-            None if is_silence && detected.is_some() => {
-                detected.as_ref().and_then(|candidate| candidate.finding.until())
-            }
-            // Apart from that, only a watcher's check may end a finding, so that an ordinary query agrees with the
-            // alert.
-            None if goes_on || checks.sources.watch.is_none() => None,
-            // The detectors also lose a fault when it outlasts their baseline or its data stops. So recovery is tested
-            // against the stored baseline (decision 0052).
-            None => match health(context, checks, tracked, calm)? {
-                Health::Good(since) => Some(
-                    detected
-                        .as_ref()
-                        .and_then(|candidate| candidate.finding.until())
-                        .unwrap_or(since)
-                        .max(tracked.since()),
-                ),
-                Health::Bad | Health::Unknown => None,
-            },
+            None => find_end(context, checks, incident, tracked, seen, &starts)?,
         };
         // A finding that has just ended is returned even if its end lies before the range. Otherwise the watcher would
         // never close it.
@@ -117,39 +120,190 @@ pub(crate) fn merge(
         if tracked.since() >= range.end || (until.is_some_and(|until| until < range.start) && !is_newly_closed) {
             continue;
         }
-        let mut current = match detected {
-            Some(candidate) if covers_beginning(tracked, &candidate) && candidate.finding.until() == until => candidate,
-            detected => {
-                let mut finding = detected
-                    .as_ref()
-                    .filter(|candidate| covers_beginning(tracked, candidate))
-                    .map_or(tracked, |candidate| &candidate.finding)
-                    .clone();
-                *finding.state().2 = until;
-                let finding = recounted(context, checks, finding)?;
-                detected.map_or_else(|| finding.clone().into(), |candidate| candidate.with(finding.clone()))
-            }
-        };
-        // The steps of a metric depend on the length of the range.
-        if let Finding::Fault(fault) = &mut current.finding
-            && fault.detail(DetailKind::Metric).is_some()
-        {
-            fault.since = tracked.since();
-        }
-        let (id, of_incident, _) = current.finding.state();
+        let mut finding = updated(context, checks, tracked, seen, until)?;
+        let (id, of_incident, _) = finding.state();
         *id = tracked.id().to_owned();
         *of_incident = incident.id.clone();
+        let mut current = match detected {
+            Some(candidate) => candidate.with(finding),
+            None => finding.into(),
+        };
+        if !incident.is_dismissed && until.is_some() {
+            current.closed = incident.closed;
+        }
         found.push(current);
     }
     Ok(())
 }
 
-/// Whether `found` reaches back to when the tracked finding began.
+fn has_same_start(tracked: &Finding, found: &Finding) -> bool {
+    found.is_same_as(tracked) && distance(found.since(), tracked.since()) <= SETTLE
+}
+
+/// Whether a detected finding with another start is a tracked one: after a pause, or as seen through wider cells.
+fn is_continuation(tracked: &Finding, found: &Finding) -> bool {
+    let is_part = tracked
+        .fault()
+        .zip(found.fault())
+        .is_none_or(|(old, new)| new.operations.iter().all(|name| old.operations.contains(name)));
+    let is_within = found.since() < tracked.since() || (is_part && found.since() < tracked.active_time().end);
+    tracked.is_repeated_by(found) || (found.is_same_as(tracked) && is_within)
+}
+
+/// Decides when an ongoing finding has ended; `None` if it has not. `all` has every tracked finding.
+fn find_end(
+    context: &mut FindingsContext<'_>,
+    checks: Checks<'_>,
+    incident: &TrackedIncident,
+    tracked: &Finding,
+    detected: Option<&Finding>,
+    all: &[Finding],
+) -> Result<Option<Timestamp>, QueryError> {
+    let kind = tracked.fault().map(|fault| fault.kind);
+    // The first request ends a silence or a stop. Dead letters are counted over the calm time already.
+    if let Some(detected) = detected
+        && matches!(kind, Some(FaultKind::Silence | FaultKind::Instance | FaultKind::DeadLetters))
+    {
+        return Ok(detected.until());
+    }
+    let calm = match incident.recurrences {
+        0 => CALM[0],
+        1..LOOP_RECURRENCES => CALM[1],
+        _ => LONG_CALM[0],
+    };
+    let last = detected.map(|detected| Timestamp(detected.active_time().end.0 - 1));
+    // Apart from that, only a watcher's check may end a finding, so that an ordinary query agrees with the alert.
+    if checks.sources.watch.is_none() || last.is_some_and(|last| context.request.range.end.since(last) < calm) {
+        return Ok(None);
+    }
+    // Its work was seen to recover, and is bad now because of a later fault that its query cannot leave out.
+    if let Some(until) = detected.and_then(Finding::until)
+        && all.iter().any(|other| is_successor(tracked, until, other))
+    {
+        return Ok(Some(until));
+    }
+    // The detectors also lose a fault when it outlasts their baseline or its data stops. So recovery is tested
+    // against the stored baseline (decision 0052).
+    Ok(match health(context, checks, tracked, calm)? {
+        Health::Good(since) => Some(last.unwrap_or(since).max(tracked.since())),
+        Health::Bad | Health::Unknown => None,
+    })
+}
+
+/// Whether `other` is an ongoing fault that began after a time, and hits the service of a tracked one.
+fn is_successor(tracked: &Finding, after: Timestamp, other: &Finding) -> bool {
+    other.since() > after
+        && other.until().is_none()
+        && tracked.fault().zip(other.fault()).is_some_and(|(ours, other)| {
+            other.reporter() == ours.reporter()
+                || other.passed_on_by.iter().any(|service| **service == *ours.reporter())
+        })
+}
+
+/// The part of a detected finding that came after the tracked one had ended, as a finding with its own start and figures.
 ///
-/// The detected finding can be used as it is if it has seen the real start and agrees on the end. Otherwise the
-/// statistics are counted again for the right times.
-fn covers_beginning(tracked: &Finding, found: &RelatedFinding) -> bool {
-    found.finding.since() <= tracked.since() || begin_together(found.finding.since(), tracked.since())
+/// It must be clearly bad again. One that a person closed must also have paused since, or it would reopen at once.
+fn recurrence(
+    context: &mut FindingsContext<'_>,
+    checks: Checks<'_>,
+    incident: &TrackedIncident,
+    tracked: &Finding,
+    detected: Option<&Finding>,
+) -> Result<Option<Finding>, QueryError> {
+    let Some((detected, until)) = detected.zip(tracked.until()) else { return Ok(None) };
+    if detected.until().is_some() || detected.active_time().end <= until.saturating_add(CALM[0]) {
+        return Ok(None);
+    }
+    let calm_at = if incident.is_dismissed {
+        find_pause(context, checks, tracked, until)?
+    } else {
+        Some(until.saturating_add(CALM[0]))
+    };
+    let Some(calm_at) = calm_at else { return Ok(None) };
+    if health(context, checks, tracked, CALM[0])? != Health::Bad {
+        return Ok(None);
+    }
+    let mut again = detected.clone();
+    match &mut again {
+        Finding::Pattern(pattern) => count_from(context, checks.sources.logs, pattern, calm_at)?,
+        Finding::Fault(fault) => {
+            let later = TimeRange { start: calm_at, ..context.window() };
+            let first = count_matches(context, checks.evidence.spans, &fault.query, later)?
+                .and_then(|(_, times)| times.first().copied());
+            fault.since = first.unwrap_or(calm_at);
+            fault.episodes = 1;
+            again = recounted(context, checks, again, later)?;
+        }
+    }
+    Ok(Some(again))
+}
+
+/// A tracked finding with its present figures and this end.
+fn updated(
+    context: &mut FindingsContext<'_>,
+    checks: Checks<'_>,
+    tracked: &Finding,
+    detected: Option<&Finding>,
+    until: Option<Timestamp>,
+) -> Result<Finding, QueryError> {
+    // What has ended keeps the figures of its resolution, whatever has happened to its work since.
+    if until.is_some() && tracked.until().is_some() {
+        if checks.sources.watch.is_some() {
+            return Ok(tracked.clone());
+        }
+        return recounted(
+            context,
+            checks,
+            tracked.clone(),
+            tracked.fault().map_or(TimeRange::ALL, |fault| fault.counted),
+        );
+    }
+    // A much earlier start takes in another fault.
+    let Some(detected) = detected.filter(|detected| tracked.since().since(detected.since()) <= START_MOVES) else {
+        let mut finding = tracked.clone();
+        *finding.state().2 = until;
+
+        return recounted(context, checks, finding, detected.map_or(TimeRange::ALL, Finding::active_time));
+    };
+    let mut finding = detected.clone();
+    *finding.state().2 = until;
+    let is_later = detected.since().since(tracked.since()) > START_MOVES;
+    match (&mut finding, tracked) {
+        (Finding::Fault(fault), Finding::Fault(old)) => {
+            fault.worsened = old.worsened;
+            // While no other messages arrive, a poison message looks like a consumer that fails for all.
+            if old.detail(DetailKind::Messages).is_some()
+                && fault.shared.iter().any(|shared| *shared.field == *MESSAGE_ID_KEY)
+            {
+                fault.detail.clone_from(&old.detail);
+            }
+            fault.release = old.release.clone().or(fault.release.take());
+            fault.error = fault.error.take().or_else(|| old.error.clone());
+            // The steps of a metric depend on the length of the range.
+            if is_later || fault.detail(DetailKind::Metric).is_some() {
+                fault.since = old.since;
+            }
+        }
+        (Finding::Pattern(pattern), _) if is_later => pattern.since = tracked.since(),
+        (Finding::Fault(_) | Finding::Pattern(_), _) => {}
+    }
+    Ok(finding)
+}
+
+/// Whether a detected finding is only the peak of a tracked one that has outlasted the examined time. Its baseline is then bad
+/// itself, and a return to that would pass for a recovery.
+fn is_peak(tracked: &Finding, detected: &Finding) -> bool {
+    let [old, new] = [tracked, detected].map(|finding| match finding {
+        Finding::Fault(fault) => Cell { all: fault.before.stats.requests, bad: fault.before.affected },
+        Finding::Pattern(pattern) => {
+            Cell { all: pattern.baseline.end.since(pattern.baseline.start).as_secs(), bad: pattern.before }
+        }
+    });
+    let has_higher_threshold = tracked.fault().zip(detected.fault()).is_some_and(|(old, new)| {
+        old.kind == FaultKind::Delay && new.slow_nanos > old.slow_nanos.map(|nanos| nanos.saturating_mul(2))
+    });
+    let is_within = detected.since().since(tracked.since()) > START_MOVES && tracked.until().is_none();
+    is_within && (has_higher_threshold || is_confirmed(new, old))
 }
 
 /// Whether `found` is a more precise report of the tracked fault.
@@ -162,32 +316,18 @@ fn is_refinement(tracked: &Finding, found: &RelatedFinding) -> bool {
 
 /// Whether `found` has no incident yet and overlaps the tracked finding in time.
 fn is_unclaimed(tracked: &Finding, found: &RelatedFinding) -> bool {
-    found.finding.incident().is_empty() && !found.finding.times().intersect(tracked.times()).is_empty()
+    found.finding.incident().is_empty() && !found.finding.active_time().intersect(tracked.times()).is_empty()
 }
 
-impl Finding {
-    /// Whether two findings are about the same trouble, apart from their times.
-    pub(crate) fn is_same_as(&self, other: &Finding) -> bool {
-        match (self, other) {
-            (Finding::Fault(ours), Finding::Fault(other)) => {
-                let exceptions = ours.detail(DetailKind::Exception).zip(other.detail(DetailKind::Exception));
-                ours.location() == other.location()
-                    && ours.shares_operation(other)
-                    && exceptions.is_none_or(|(ours, other)| ours.names == other.names)
-            }
-            // A pattern changes as more shapes join it.
-            (Finding::Pattern(ours), Finding::Pattern(other)) => {
-                ours.service == other.service && (ours.pattern == other.pattern || ours.since == other.since)
-            }
-            (Finding::Fault(_), Finding::Pattern(_)) | (Finding::Pattern(_), Finding::Fault(_)) => false,
-        }
-    }
-}
-
-/// A finding with the figures of its time within the examined time, and its old baseline. It stays as it is if they cannot be
+/// A finding with the figures of its time within `bounds` and the examined time, and its old baseline. It stays as it is if they cannot be
 /// counted.
-fn recounted(context: &mut FindingsContext<'_>, checks: Checks<'_>, finding: Finding) -> Result<Finding, QueryError> {
-    let times = finding.times().intersect(context.window());
+fn recounted(
+    context: &mut FindingsContext<'_>,
+    checks: Checks<'_>,
+    finding: Finding,
+    bounds: TimeRange,
+) -> Result<Finding, QueryError> {
+    let times = finding.times().intersect(bounds).intersect(context.window());
     if times.is_empty() {
         return Ok(finding);
     }
@@ -208,8 +348,10 @@ fn recounted(context: &mut FindingsContext<'_>, checks: Checks<'_>, finding: Fin
                 pattern.records = records;
                 pattern.counted = times;
             }
-            if let Some(filter) = context.parse(&pattern.query, Signal::Logs) {
-                pattern.record = context.newest(checks.sources.logs, filter, times, 1)?.records.pop();
+            pattern.record = context.newest(checks.sources.logs, &pattern.query, times, 1)?.first().cloned();
+            // Its rate must not shrink while its end is awaited.
+            if let Some(last) = &pattern.record {
+                pattern.counted.end = Timestamp(last.position.time.0.saturating_add(1));
             }
             Finding::Pattern(pattern)
         }
@@ -223,10 +365,8 @@ fn health(
     calm: Duration,
 ) -> Result<Health, QueryError> {
     let end = context.request.range.end.saturating_sub(SETTLE);
-    // An instance that keeps crashing is healthy most of the time.
-    let calm = if finding.fault().is_some_and(|fault| fault.episodes > 1) { calm.max(CALM[2]) } else { calm };
-    for times in CALM_TIMES {
-        let recent = TimeRange { start: end.saturating_sub(calm * times), end };
+    for length in CALM.into_iter().chain(LONG_CALM).filter(|length| *length >= calm) {
+        let recent = TimeRange { start: end.saturating_sub(length), end };
         // A period that reaches back before the finding would count the healthy time before it as recovery. A silence
         // is exempt, because its test ignores the time before it.
         if recent.start < finding.since() && finding.fault().is_none_or(|fault| fault.kind != FaultKind::Silence) {
@@ -240,13 +380,13 @@ fn health(
     Ok(Health::Unknown)
 }
 
-/// Whether a finding has gone well for one of the last minutes, after a person closed it.
-fn has_paused(
+/// Finds one of the last minutes in which a finding has gone well after a person closed it, and returns its end.
+fn find_pause(
     context: &mut FindingsContext<'_>,
     checks: Checks<'_>,
     finding: &Finding,
     closed: Timestamp,
-) -> Result<bool, QueryError> {
+) -> Result<Option<Timestamp>, QueryError> {
     let range = context.request.range;
     let minute = Duration::from_secs(60);
     for number in 0..PAUSE_MINUTES {
@@ -256,10 +396,10 @@ fn has_paused(
             continue;
         }
         if let Health::Good(_) = health_in(context, checks, finding, time)? {
-            return Ok(true);
+            return Ok(Some(end));
         }
     }
-    Ok(false)
+    Ok(None)
 }
 
 fn health_in(
@@ -288,9 +428,17 @@ fn health_of_fault(
     // Each kind has its own test. A wait must have lost three quarters of its increase. A missing log line has no query
     // to count it with, so it always passes, and ends as soon as the detector stops reporting it.
     Ok(match fault.kind {
-        FaultKind::Backlog | FaultKind::Down | FaultKind::Cpu | FaultKind::Memory => {
-            good_if(readings.is_good(&mut fault.clone(), recent.start))
-        }
+        FaultKind::Backlog
+        | FaultKind::Down
+        | FaultKind::Cpu
+        | FaultKind::Memory
+        | FaultKind::Heap
+        | FaultKind::Gc
+        | FaultKind::Pool
+        | FaultKind::Threads
+        | FaultKind::Workers
+        | FaultKind::DeadLetters
+        | FaultKind::Unsettled => good_if(readings.is_good(&mut fault.clone(), recent.start)),
         FaultKind::Wait => {
             let halfway =
                 fault.detail.as_ref().map_or(0.0, |detail| detail.before + (detail.value - detail.before) / 4.0);
@@ -301,6 +449,13 @@ fn health_of_fault(
                 Some((_, times)) => times.first().map_or(Health::Bad, |first| Health::Good(Timestamp(first.0 - 1))),
                 None => Health::Unknown,
             }
+        }
+        FaultKind::Instance => {
+            let Some(stopped) = &fault.detail else { return Ok(Health::Unknown) };
+            let is_back = count(&stopped.query, recent)?.is_some_and(|(spans, _)| spans > 0);
+            let least =
+                per_second(fault.before.affected, fault.baseline) * (1.0 - stopped.value / stopped.before / 2.0);
+            good_if(count(&fault.query, recent)?.map(|(spans, _)| is_back || per_second(spans, recent) >= least))
         }
         FaultKind::Traffic => {
             let usual = per_second(fault.before.affected, fault.baseline);
@@ -319,15 +474,18 @@ fn health_of_fault(
             good_if(is_back)
         }
         FaultKind::Failure | FaultKind::Delay | FaultKind::Refusals => {
-            let Some(now) = measure(context, evidence, fault, recent, recent)?.map(|now| now.during.unmasked()) else {
-                return Ok(Health::Unknown);
-            };
+            let Some(measured) = measure(context, evidence, fault, recent, recent)? else { return Ok(Health::Unknown) };
+            let now = measured.during.unmasked();
+            // The users of a tenant that fails may only have given up for a while.
+            let gone_after = if fault.before.stats.requests == 0 { CALM[1] } else { LONG_CALM[0] };
             // A canary that was rolled back has no more spans, while its service goes on.
-            if now.all == 0 && fault.only.is_some() && recent.end.since(recent.start) >= CALM[1] {
+            if measured.during.cell().all == 0 && fault.only.is_some() && recent.end.since(recent.start) >= gone_after {
                 let others = sample(context, evidence, &for_service(fault.reporter()), recent, 1)?;
                 return Ok(good_if((!others.is_empty()).then_some(true)));
             }
-            good_if(is_like_before(fault, now))
+            // Rare failures would need far more good spans than come in time.
+            let is_gone = now.bad == 0 && now.all >= BAD_MIN && recent.end.since(recent.start) >= CALM[1];
+            good_if(if is_gone { Some(true) } else { is_like_before(fault, now) })
         }
     })
 }
@@ -378,13 +536,10 @@ fn health_of_pattern(
     let mut is_alive = false;
     let latest = range_tail(recent, CALM[0]);
     for snapshot in [checks.sources.spans, checks.sources.logs] {
-        let filter = if !is_alive { context.parse(&for_service(&pattern.service), snapshot.signal()) } else { None };
-        is_alive |= filter.map_or(Ok(false), |filter| {
-            context.newest(snapshot, filter, latest, 1).map(|found| !found.records.is_empty())
-        })?;
+        is_alive = is_alive || !context.newest(snapshot, &for_service(&pattern.service), latest, 1)?.is_empty();
     }
     // A rare message may be absent by chance. Several records must have been due, or the longest calm time must have
     // passed.
-    let is_long_enough = expected >= f64::from(QUIET_CASES) || recent.end.since(recent.start) >= CALM[2];
+    let is_long_enough = expected >= f64::from(QUIET_CASES) || recent.end.since(recent.start) >= CALM[1];
     Ok(if is_alive && is_long_enough { Health::Good(recent.start) } else { Health::Unknown })
 }

@@ -4,13 +4,17 @@ mod stored;
 
 use crate::finding::{Finding, Severity};
 use basics::Timestamp;
+use std::time::Duration;
+
+/// A symptom is followed by itself once it has outlasted the faults of its incident for this long.
+const SYMPTOM_OUTLASTS: Duration = Duration::from_secs(5 * 60);
 
 /// An incident that has been open, with its findings as they were last seen.
 #[derive(Debug, Clone, PartialEq)]
 pub struct TrackedIncident {
     /// See [`Incident::id`](super::Incident::id).
     pub id: String,
-    /// The suspect when it was opened.
+    /// The suspect when it was last sent.
     pub service: Box<str>,
     /// Set when environments were examined apart.
     pub environment: Option<model::Environment>,
@@ -26,4 +30,33 @@ pub struct TrackedIncident {
     pub recurrences: u8,
     /// At least one; the cause first.
     pub findings: Vec<Finding>,
+    /// How it was sent before it got worse or its suspect changed, the earliest first.
+    pub earlier_notices: Vec<Notice>,
+}
+
+/// What receivers know an incident by, apart from its id.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Notice {
+    /// The suspect.
+    pub service: Box<str>,
+    /// The severity.
+    pub severity: Severity,
+}
+
+impl TrackedIncident {
+    /// Each time that it was sent since it was opened, the earliest first.
+    pub fn notices(&self) -> impl Iterator<Item = Notice> {
+        self.earlier_notices.iter().cloned().chain([Notice { service: self.service.clone(), severity: self.severity }])
+    }
+
+    /// The findings whose recovery it waits for. Each check finds the others anew.
+    pub(crate) fn followed(&self) -> impl Iterator<Item = &Finding> {
+        let faults = || self.findings.iter().filter(|finding| !finding.is_symptom());
+        // A symptom that outlasts all faults by far is trouble of its own.
+        let faults_end = faults().map(|fault| fault.times().end).max().unwrap_or(Timestamp::MIN);
+        self.findings.iter().enumerate().filter_map(move |(index, finding)| {
+            let outlasts = finding.active_time().end > faults_end.saturating_add(SYMPTOM_OUTLASTS);
+            (index == 0 || !finding.is_symptom() || outlasts || self.is_dismissed).then_some(finding)
+        })
+    }
 }

@@ -13,9 +13,9 @@ use crate::draft::Draft;
 use crate::episodes::{Cell, Episode, is_apart};
 use crate::evidence::Evidence;
 use crate::fault::{Fault, Only};
-use crate::incidents::RelatedFinding;
 use crate::measured::measure;
 use crate::messages::range_tail;
+use crate::related::RelatedFinding;
 use crate::shared::{SAMPLE_RECORDS, value_text};
 use executor::QueryError;
 use model::{Field, Filter, Record, Signal, TimeRange};
@@ -62,8 +62,13 @@ pub(crate) fn faults_by_value(
     draft: &Draft,
 ) -> Result<Vec<RelatedFinding>, QueryError> {
     for work in [draft].into_iter().chain(&draft.requests) {
-        let work =
-            Draft { episode: draft.episode, bursts: draft.bursts, has_failures: draft.has_failures, ..work.clone() };
+        let work = Draft {
+            episode: draft.episode,
+            bounds: TimeRange::ALL,
+            bursts: draft.bursts,
+            has_failures: draft.has_failures,
+            ..work.clone()
+        };
         let during = context.times(work.episode);
         let query_text = evidence.time_series.query(&work.operations);
         let (bad, good) = work.bad_and_good(&query_text);
@@ -177,7 +182,7 @@ fn confirmed(
         return Ok(None);
     }
     let only = Some(Only { field: suspect.field.into(), value: suspect.value.clone(), others: others.stats() });
-    described(context, evidence, work, Fault { only, ..fault }, measured)
+    described(context, evidence, work, Fault { only, ..fault }, &measured).map(Some)
 }
 
 /// Returns the rate of all spans, good and bad.

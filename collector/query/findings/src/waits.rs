@@ -6,9 +6,9 @@ use crate::context::FindingsContext;
 use crate::episodes::{Cell, shift};
 use crate::evidence::Evidence;
 use crate::fault::{CallTarget, Detail, DetailKind, Fault, FaultKind};
-use crate::incidents::RelatedFinding;
 use crate::measured::counted;
 use crate::operations::{Operation, rounded_up};
+use crate::related::RelatedFinding;
 use crate::sample::Sample;
 use basics::Timestamp;
 use executor::QueryError;
@@ -30,7 +30,10 @@ pub(crate) fn long_waits(
     let sample = evidence.sample;
     let mut found = Vec::new();
     let mut by_queue: BTreeMap<(&str, &Option<Peer>), Vec<&Operation>> = BTreeMap::new();
-    for operation in sample.operations.iter().filter(|operation| operation.kind == SpanKind::Consumer) {
+    // The queue-bridge's spans mix all subscriptions of a topic. Its metrics show the backlog of each.
+    for operation in
+        sample.operations.iter().filter(|operation| operation.kind == SpanKind::Consumer && !operation.is_delivery())
+    {
         by_queue.entry((&operation.service, &operation.peer)).or_default().push(operation);
     }
     for ((service, queue), mut operations) in by_queue {

@@ -76,9 +76,10 @@ pub struct Fault {
     pub title: String,
     #[schemars(extend("enum" = [
         "failure", "delay", "refusals", "wait", "missing", "silence", "traffic", "backlog", "down", "cpu", "memory",
+        "heap", "gc", "pool", "threads", "workers", "instance", "dead_letters", "unsettled",
     ]))]
     pub kind: String,
-    /// For a `backlog` this is the consumer group, and for a target that is `down` its job.
+    /// For a finding about a queue this is the consumer group or subscription, and for a target that is `down` its job.
     pub service: String,
     /// The dependency that the service calls, if that dependency has no span with more detail; or the queue that it reads.
     pub calls: Option<Callee>,
@@ -100,7 +101,8 @@ pub struct Fault {
     pub episodes: usize,
     /// All such spans in `counted`.
     pub during: FaultStats,
-    /// The time of the fault, from the start of `compared_with` at the earliest.
+    /// The time of the fault, from the start of `compared_with` at the earliest. It leaves out the time before the fault got
+    /// clearly worse, and times in which another fault distorts its figures.
     pub counted: Option<Range>,
     /// All such spans in `baseline`.
     pub before: FaultStats,
@@ -117,6 +119,12 @@ pub struct Fault {
     pub release: Option<Release>,
     pub shared: Vec<SharedAttribute>,
     pub detail: Option<FaultDetail>,
+    /// The exception of the failures as `Type: message`, or the error with which a consumer settled a message.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error: Option<Box<str>>,
+    /// The database statement that nearly all affected spans run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub statement: Option<Box<str>>,
     /// The query for the affected spans.
     pub q: String,
     /// The query for all such spans.
@@ -131,8 +139,11 @@ pub struct FaultDetail {
     /// waits longer for all of these, whose own spans are as fast as before. `repeats`: a sampled request makes this call `value`
     /// times. `missing_spans`, `missing_lines`: `value` is the share of sampled requests that still have the first of these. `wait`:
     /// the median wait of sampled messages, in nanoseconds. `sent`: what was sent to a silent service. `metric`: the latest value.
+    /// `frequent`: the share of sampled requests that have this step. `instances`: these `value` of `before` instances have stopped.
+    /// `expired_leases`: the consumer did not settle its messages. `messages`: the failures are attempts at the messages with these ids.
     #[schemars(extend("enum" = [
         "exception", "status", "span", "callees", "repeats", "missing_spans", "missing_lines", "wait", "sent", "metric",
+        "frequent", "instances", "expired_leases", "messages",
     ]))]
     pub kind: String,
     pub names: Vec<Box<str>>,
@@ -154,6 +165,9 @@ pub struct FaultCaller {
     pub name: String,
     /// Some calls were refused on the way, by a proxy or with 503. `refusal` has the reason, if a proxy gave one.
     pub refused: bool,
+    /// The calls fail after waiting for the service in vain.
+    #[serde(default)]
+    pub unanswered: bool,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -175,7 +189,7 @@ pub struct FaultStats {
     pub affected: u64,
     /// Of a fault about an exception, only its failures count.
     pub errors: u64,
-    /// Spans that took at least `slow_from_nano`.
+    /// Spans that took at least `slow_from_nano`. Of a failure, only its failed spans count.
     pub slow: u64,
     pub p50_nano: Option<i64>,
     pub p95_nano: Option<i64>,
@@ -191,7 +205,8 @@ pub struct NewPattern<R = Value> {
     pub service: String,
     /// With `<_>` for the parts that can vary.
     pub pattern: String,
-    /// The pattern with the values that all its records share, and `…` for the rest.
+    /// The pattern with the values that all its records share, and `…` for the rest. For exceptions it is their type and
+    /// message, and for access logs their statuses and path.
     pub message: String,
     pub since: Time,
     /// The time of its last record; null while it continues.

@@ -19,7 +19,7 @@ use api_types::services::NodeKindName;
 use axum::Json;
 use axum::extract::FromRef;
 use axum::extract::{Request, State};
-use findings::{FindingsRequest, FindingsSources, SharedValue, TrackedIncident};
+use findings::{FindingsCache, FindingsRequest, FindingsSources, RecentFindings, SharedValue, TrackedIncident};
 use incident::IncidentFile;
 use model::TimeRange;
 use schemars::JsonSchema;
@@ -93,7 +93,11 @@ async fn by_get(
     access: Access,
     params: Params<FindingsParams>,
 ) -> Result<BufferedResponse, ApiError> {
-    let known = KnownFindings { file, tracked: book.incidents.for_tenant(access.tenant()) };
+    let known = KnownFindings {
+        file,
+        tracked: book.incidents.for_tenant(access.tenant()),
+        cache: Some(book.findings_cache.clone()),
+    };
     state.run_query(&access, "findings", given(params)?, move |ctx, params| find(ctx, &known, params)).await
 }
 
@@ -102,6 +106,8 @@ pub(crate) struct KnownFindings {
     /// If an incident file is open, only its findings count.
     pub(crate) file: Option<Arc<IncidentFile>>,
     pub(crate) tracked: Vec<TrackedIncident>,
+    /// With it, the result may be a few seconds old.
+    pub(crate) cache: Option<Arc<FindingsCache>>,
 }
 
 fn find(ctx: &QueryContext<'_>, known: &KnownFindings, params: FindingsParams) -> Result<BufferedResponse, ApiError> {
@@ -130,8 +136,12 @@ pub(crate) fn respond(
     let [logs, spans] = state.snapshots(ctx.tenant);
     let metrics = ctx.tenant.map(|tenant| state.metrics.history.snapshot(tenant));
     let metrics = metrics.as_ref().map(|metrics| metrics as &dyn model::SeriesSource);
-    let sources = FindingsSources { metrics, tracked: &known.tracked, ..FindingsSources::new(&logs, &spans) };
-    let response = findings::findings(sources, &request, ctx.guard)?;
+    // An explanation is about all that a search has to read.
+    let cache = if is_explained { None } else { known.cache.as_ref().zip(ctx.tenant) };
+    let cache = cache.map(|(cache, tenant)| cache.for_tenant(tenant, state.clock.now()));
+    let sources = FindingsSources { metrics, cache, tracked: &known.tracked, ..FindingsSources::new(&logs, &spans) };
+    let recent = findings::recent_findings(sources, &request, ctx.guard)?;
+    let RecentFindings { range, result: ref response, .. } = *recent;
     ctx.json(&Findings {
         range: to_range(range),
         compared_with: to_range(TimeRange { start: response.compared_from, end: range.start }),
@@ -172,10 +182,11 @@ fn fault(fault: &findings::Fault) -> Fault {
             .called
             .as_ref()
             .map(|called| Callee { name: called.name.to_string(), kind: NodeKindName(called.kind.name().into()) }),
-        caller: fault
-            .caller
-            .as_ref()
-            .map(|caller| FaultCaller { name: caller.name.to_string(), refused: caller.is_refused }),
+        caller: fault.caller.as_ref().map(|caller| FaultCaller {
+            name: caller.name.to_string(),
+            refused: caller.is_refused,
+            unanswered: fault.is_unanswered(),
+        }),
         refusal: fault.refusal.map(model::ProxyRefusal::name).map(str::to_owned),
         only: fault.only.as_ref().map(|only| FaultValue {
             field: only.field.to_string(),
@@ -202,6 +213,8 @@ fn fault(fault: &findings::Fault) -> Fault {
             before: detail.before,
             q: detail.query.clone(),
         }),
+        error: fault.error.clone(),
+        statement: fault.statement.clone(),
         q: fault.query.clone(),
         q_all: fault.all_query.clone(),
     }

@@ -98,6 +98,15 @@ fn collect_attribute(masker: &mut Masker, key: &str, value: &str) {
 /// Masks the findings, and returns the JSON to store.
 pub(crate) fn mask(mut found: Findings, masker: &Masker) -> Value {
     for fault in &mut found.faults {
+        // These are cut-off copies of fields without their keys, so no rule would recognise a secret in them. The spans have both.
+        fault.statement = None;
+        if let Some(error) = fault.error.take() {
+            let title = fault.title.replace(&format!("{error} — "), "").replace(&format!(" — {error}"), "");
+            for incident in found.incidents.iter_mut().filter(|incident| incident.title == fault.title) {
+                incident.title.clone_from(&title);
+            }
+            fault.title = title;
+        }
         if let Some(only) = &mut fault.only {
             if masker.is_secret(&only.field) || masker.text(&only.value) != only.value {
                 fault.q = query_of_service(&fault.service) + if fault.kind == "delay" { "" } else { WARNINGS };
@@ -182,11 +191,16 @@ fn mask_pattern(finding: &mut NewPattern, masker: &Masker) {
     if MESSAGE_KEYS.iter().any(|key| masker.is_secret(key)) {
         record.entry("message").and_modify(|message| *message = MARKER.into());
     }
-    let message = record_message(finding.record.insert(record.into()));
+    let record = finding.record.insert(record.into());
+    let message = record_message(record);
+    // An exception or an access log is described by pieces of its fields, which may be those of another record.
+    let is_own_wording =
+        finding.message.split('…').all(|piece| before.as_str().is_some_and(|text| text.contains(piece)));
+    if message != before || !is_own_wording {
+        message.as_str().unwrap_or(MARKER).clone_into(&mut finding.message);
+    }
     if message != before {
-        let message = message.as_str().unwrap_or(MARKER).to_owned();
-        finding.pattern = message.clone();
-        finding.message = message;
+        finding.pattern.clone_from(&finding.message);
         finding.q = query_of_service(&finding.service) + WARNINGS;
     }
 }

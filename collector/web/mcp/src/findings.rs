@@ -90,6 +90,9 @@ fn shown_fault(report: &mut Report, call: &Call, fault: &Fault) -> Value {
         "until": fault.until, "during": fault.during, "before": fault.before, "slow_from_nano": fault.slow_from_nano,
         "shared": fault.shared, "q": fault.q, "is_ongoing": fault.until.is_none(), "also_affects": fault.passed_on_by,
     });
+    if let Some(statement) = &fault.statement {
+        shown["statement"] = (**statement).into();
+    }
     if fault.episodes != 1 {
         shown["bursts"] = fault.episodes.into();
     }
@@ -112,7 +115,9 @@ fn suggest_for(report: &mut Report, call: &Call, index: usize, fault: &Fault) {
         );
     }
     // Calls without a server span mean that the service was down; its traces cannot say why.
-    if (fault.caller.is_some() && fault.kind == "failure") || ["silence", "memory"].contains(&fault.kind.as_str()) {
+    if (fault.caller.is_some() && fault.kind == "failure")
+        || ["silence", "memory", "instance"].contains(&fault.kind.as_str())
+    {
         let job = Value::from(format!("(.+/)?{}", regex::escape(&fault.service)));
         let query = format!(
             "{{__name__=~\".*(restarts|memory_(usage|limit|working_set|used)|resident_memory).*\", job=~{job}}}"

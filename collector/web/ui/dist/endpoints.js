@@ -1,1 +1,1 @@
-import{or as e}from"./shared.js";async function t(t){return e(`/ui/endpoints.json`,{},t)}export{t};
+import{sr as e}from"./shared.js";async function t(t){return e(`/ui/endpoints.json`,{},t)}export{t};

@@ -1,1 +1,1 @@
-import{Cr as e,Ct as t,Et as n,Un as r,Ut as i,Vt as a,br as o,fn as s,gt as c}from"./shared.js";document.querySelector(`link[rel=icon]`)?.setAttribute(`href`,o(`/ui/mark.svg`)),t(),r(),i(),n(),a(),e(s(c,{}),document.body);
+import{Dt as e,Ht as t,Wn as n,Wt as r,_t as i,pn as a,wr as o,wt as s,xr as c}from"./shared.js";document.querySelector(`link[rel=icon]`)?.setAttribute(`href`,c(`/ui/mark.svg`)),s(),n(),r(),e(),t(),o(a(i,{}),document.body);

@@ -6,7 +6,14 @@ use std::time::Duration;
 
 fn book() -> RuleRegistry {
     let disk: Arc<dyn Disk> = Arc::new(disk());
-    RuleRegistry::open("shop".parse().unwrap(), labels("region=eu"), &disk, Path::new(DIR), clock())
+    RuleRegistry::open(
+        "shop".parse().unwrap(),
+        labels("region=eu"),
+        &disk,
+        Path::new(DIR),
+        clock(),
+        basics::MemoryBudget::new(0),
+    )
 }
 
 #[test]

@@ -2,7 +2,8 @@
 //!
 //! Always true:
 //! - a change of an incident is synced before its notification leaves. If the disk fails, the notification leaves anyway;
-//! - all tenants together take at most one part in [`REST_FACTOR`] of a core while no incident is about to open;
+//! - all tenants together take at most one part in [`REST_FACTOR`] of a core while they are calm, and one in
+//!   [`URGENT_REST_FACTOR`] otherwise. Within that, incidents never make the looks rarer;
 //! - of several collectors on one ClickHouse, the holder of a lease looks and notifies.
 
 use super::lease::{Lease, Need, Role};
@@ -23,9 +24,10 @@ use std::time::Duration;
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The shortest time between two looks at a tenant.
 const CHECK_INTERVAL: Duration = Duration::from_secs(15);
-/// A tenant rests this many times the CPU time of its look, and less before the look that may open an incident.
+/// A tenant rests this many times the CPU time of a look without incidents, and at least the second factor times that of its
+/// last look. Only the second applies before the look that may open an incident.
 const REST_FACTOR: u32 = 100;
-const PENDING_REST_FACTOR: u32 = 10;
+const URGENT_REST_FACTOR: u32 = 10;
 /// A look that takes less does not count among those that share the time.
 const CHEAP_CHECK: Duration = Duration::from_millis(5);
 /// The range of a look, its time limit and its number of findings.
@@ -56,14 +58,36 @@ struct WatchedTenant {
     check_at: Duration,
     /// The CPU time of the last look.
     cost: Duration,
+    /// The same for the last look that had no incident to examine.
+    calm_cost: Duration,
+    has_incidents: bool,
     /// Since when its data has been fresh, and whether that has ever lasted.
     fresh_since: Option<Timestamp>,
     is_live: bool,
     /// The newest state, while it cannot be saved.
     unsaved: Option<Arc<Vec<StoredIncident>>>,
-    /// The ids, severities and ends of the incidents that were last sent, and when they are resent.
-    sent: Vec<(String, Severity, Option<Timestamp>)>,
+    /// The ids, numbers of notices and ends of the incidents that were last sent, and when they are resent.
+    sent: Vec<(String, usize, Option<Timestamp>)>,
     resend_at: Duration,
+}
+
+impl WatchedTenant {
+    fn note_cost(&mut self, cost: Duration) {
+        self.cost = cost;
+        if !self.has_incidents {
+            self.calm_cost = cost;
+        }
+    }
+
+    /// The time until its next look, if it were the only tenant. The tenth fault is as urgent as the first.
+    fn rest(&self) -> Duration {
+        let least = self.cost.saturating_mul(URGENT_REST_FACTOR);
+        if self.watcher.is_pending() {
+            least
+        } else {
+            least.max(self.calm_cost.min(self.cost).saturating_mul(REST_FACTOR))
+        }
+    }
 }
 
 impl IncidentWatcher {
@@ -103,15 +127,10 @@ impl IncidentWatcher {
                         .lease
                         .as_ref()
                         .map(|_| self.evaluator.clock.monotonic().saturating_sub(now) / WAIT_DIVISOR);
-                    watched.cost = self.cpu_time().saturating_sub(begun).max(waited.unwrap_or_default());
+                    watched.note_cost(self.cpu_time().saturating_sub(begun).max(waited.unwrap_or_default()));
                     let others = self.tenants.values().filter(|other| other.cost > CHEAP_CHECK).count();
-                    let factor = if watched.watcher.is_pending() { PENDING_REST_FACTOR } else { REST_FACTOR };
-                    let share = watched.cost.saturating_mul(u32::try_from(others + 1).unwrap_or(u32::MAX));
-                    watched.check_at = self
-                        .evaluator
-                        .clock
-                        .monotonic()
-                        .saturating_add(share.saturating_mul(factor).max(check_interval));
+                    let rest = watched.rest().saturating_mul(u32::try_from(others + 1).unwrap_or(u32::MAX));
+                    watched.check_at = self.evaluator.clock.monotonic().saturating_add(rest.max(check_interval));
                 }
                 if self.is_notifying {
                     self.notify(&name, &mut watched);
@@ -147,7 +166,8 @@ impl IncidentWatcher {
         watched.fresh_since = (now.since(sources.newest()) <= FRESH).then(|| watched.fresh_since.unwrap_or(now));
         // An import is fresh at one look, and its newest record stays the same.
         watched.is_live |= watched.fresh_since.is_some_and(|since| sources.newest().since(since) >= FRESH);
-        let sources = FindingsSources { watch: Some(Watch { is_live: watched.is_live }), ..sources };
+        let cache = Some(book.findings_cache.for_tenant(id, now));
+        let sources = FindingsSources { cache, watch: Some(Watch { is_live: watched.is_live }), ..sources };
         let request = FindingsRequest {
             range: TimeRange { start: now.saturating_sub(CHECK_RANGE), end: now },
             limit: CHECK_FINDINGS,
@@ -162,6 +182,7 @@ impl IncidentWatcher {
         if let Some(reason) = result.cut_short {
             tracing::warn!(tenant = %name, reason = reason.name(), "a look for findings was cut short; incidents may be missed");
         }
+        watched.has_incidents = result.incidents.iter().any(|incident| incident.severity > Severity::Info);
         let this_collector = self.evaluator.logs.collector();
         let next: Vec<StoredIncident> = watched
             .watcher
@@ -213,7 +234,7 @@ impl IncidentWatcher {
             .map(|entry| &entry.incident)
             .collect();
         let state: Vec<_> =
-            due.iter().map(|incident| (incident.id.clone(), incident.severity, incident.closed)).collect();
+            due.iter().map(|incident| (incident.id.clone(), incident.earlier_notices.len(), incident.closed)).collect();
         if state == watched.sent && clock.monotonic() < watched.resend_at {
             return;
         }
@@ -221,20 +242,23 @@ impl IncidentWatcher {
         watched.resend_at = clock.monotonic() + timers::scaled(RESEND_INTERVAL);
         let base_url =
             Some(&external.url).filter(|url| !url.is_empty()).or(book.own_url.get()).map_or("", String::as_str);
-        let alerts = due
-            .iter()
-            .map(|incident| build_alert(incident, book.sent_labels(tenant, &incident_labels(incident)), base_url, now));
-        self.evaluator.send(AlertBatch {
-            alerts: alerts.collect(),
-            validity: TIMEOUT_MIN,
-            external_url: external.url.clone(),
-        });
+        let mut alerts = Vec::new();
+        for incident in due {
+            for labels in incident_labels(incident) {
+                alerts.push(build_alert(incident, book.sent_labels(tenant, &labels), base_url, now));
+            }
+        }
+        self.evaluator.send(AlertBatch { alerts, validity: TIMEOUT_MIN, external_url: external.url.clone() });
     }
 }
 
 /// What must be saved at once when it changes: all but the figures.
 fn outline(stored: &StoredIncident) -> impl PartialEq {
     let StoredIncident { incident, sender, .. } = stored;
-    let findings: Vec<_> = incident.findings.iter().map(|finding| (finding.id(), finding.until().is_some())).collect();
-    (&incident.id, incident.severity, incident.closed, *sender, findings)
+    let findings: Vec<_> = incident
+        .findings
+        .iter()
+        .map(|finding| (finding.id(), finding.until().is_some(), finding.fault().map(|fault| fault.worsened)))
+        .collect();
+    (&incident.id, incident.earlier_notices.len(), incident.closed, *sender, findings)
 }

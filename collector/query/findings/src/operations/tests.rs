@@ -17,7 +17,10 @@ fn slow_is_what_a_person_feels_and_would_write() {
 
 /// A cell in which all spans took so long.
 fn cell(all: u64, nanos: i64) -> Spans {
-    Spans { all: Slot { spans: all, steps: vec![(duration_step(nanos), all)], example: None }, ..Spans::default() }
+    Spans {
+        succeeded: Slot { spans: all, steps: vec![(duration_step(nanos), all)], example: None },
+        ..Spans::default()
+    }
 }
 
 #[test]

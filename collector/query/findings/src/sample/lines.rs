@@ -50,14 +50,31 @@ pub(super) fn add(
     logs: &Snapshot,
     slice: TimeRange,
 ) -> Result<bool, QueryError> {
-    // The reader skips the other records too, but a database would send them.
-    let mut scan = scan_all(logs, &Filter::Exists(Field::SpanId), slice, context.guard, || Ok(Reader::default()))?;
-    sample.memory.append(&mut scan.memory);
-    for mut read in scan.outputs {
-        sample.lines.append(&mut read.lines);
-        sample.statements.extend(read.statements);
+    for piece in context.pieces(logs, slice) {
+        let Some(readers) = context.cached(&piece, "", |context| {
+            // The reader skips the other records too, but a database would send them.
+            let filter = Filter::Exists(Field::SpanId);
+            let scan = scan_all(&piece.snapshot, &filter, piece.range, context.guard, || Ok(Reader::default()))?;
+            let bytes = memory_bytes(&scan.outputs);
+            Ok(context.count(0, scan.cut_short, scan.work).then_some((scan.outputs, bytes)))
+        })?
+        else {
+            return Ok(false);
+        };
+        let Some(memory) = context.reserve(2 * memory_bytes(&readers))? else { return Ok(false) };
+        sample.memory.push(memory);
+        for read in readers.iter() {
+            sample.lines.extend(&read.lines);
+            sample.statements.extend(read.statements.clone());
+        }
     }
-    Ok(context.count(0, scan.cut_short, scan.work))
+    Ok(true)
+}
+
+fn memory_bytes(readers: &[Reader]) -> u64 {
+    let lines: usize = readers.iter().map(|read| read.lines.capacity()).sum();
+    let statements: usize = readers.iter().map(|read| read.statements.len()).sum();
+    (lines * size_of::<SampledLine>()) as u64 + statements as u64 * (ENTRY_BYTES + BEGINNING_BYTES as u64)
 }
 
 #[derive(Default)]

@@ -1,10 +1,15 @@
 //! Reads the columns of the spans of a sample.
 
+use super::shape_key;
+use crate::cache::Piece;
+use crate::cause::{Cause, ERROR_TYPE_KEY, LEASE_EXPIRED, text_of};
+use crate::context::FindingsContext;
 use engine::{AttributeColumn, Batch, RestColumn};
-use executor::QueryGuard;
-use executor::scanning::{Accumulator, HeldMemory, Matches, ParallelAccumulator, Stop};
-use model::{AddedAttribute, SpanKind, Value};
+use executor::scanning::{Accumulator, ENTRY_BYTES, HeldMemory, Matches, ParallelAccumulator, Stop, scan_all};
+use executor::{QueryError, QueryGuard};
+use model::{AddedAttribute, Filter, SpanKind, Stream, Value};
 use record_store::traffic::{ClassColumns, Classifier, Detail, Names, linked_keys, pairing_key};
+use std::collections::HashMap;
 
 /// The memory of a span while it is read, and with its places in the sample's tables.
 pub(super) const SPAN_BYTES: u64 = 3 * size_of::<SampledSpan>() as u64;
@@ -15,12 +20,19 @@ const STATUS_KEYS: [&str; 3] = ["http.response.status_code", "http.status_code",
 const GRPC_CLIENT_ERRORS: [u16; 7] = [3, 5, 6, 7, 8, 9, 16];
 /// An attribute that a consumer has when its message was delayed on purpose.
 const SCHEDULED_KEYS: [&str; 1] = ["celery.eta"];
-const ERROR_TYPE_KEYS: [&str; 1] = ["error.type"];
-/// The field for the type of an exception event.
-const EVENT_TYPE_FIELD: &str = "events.attributes.exception.type";
-/// Most types of exceptions that are told apart, and the longest.
-const EXCEPTIONS_MAX: usize = 256;
-const EXCEPTION_BYTES_MAX: usize = 200;
+/// The attributes that identify an instance; the first that a resource has counts.
+const INSTANCE_KEYS: [&str; 3] = ["k8s.pod.name", "service.instance.id", "host.name"];
+/// Most causes of failures that are told apart.
+const CAUSES_MAX: usize = 256;
+
+/// A process or a pod.
+#[derive(Debug, Clone)]
+pub(crate) struct Instance {
+    /// The attribute that identifies it.
+    pub(crate) field: &'static str,
+    /// Its names, of which the first is the value of `field`. Metrics may use another.
+    pub(crate) names: Vec<Box<str>>,
+}
 
 /// A span of the sample.
 #[derive(Debug, Clone, Copy)]
@@ -35,8 +47,10 @@ pub(crate) struct SampledSpan {
     pub(crate) nanos: i64,
     pub(super) class: u32,
     pub(crate) status: Option<StatusCode>,
-    /// For a failed span, an index into the sample's exceptions.
-    pub(crate) exception: Option<u16>,
+    /// For a failed span that says why, an index into the sample's causes.
+    pub(super) cause: Option<u16>,
+    /// A key of the sample's instances; 0 if its resource names none.
+    pub(crate) instance: u64,
     /// Its message was delayed on purpose.
     pub(crate) is_scheduled: bool,
     pub(crate) is_in_slice: bool,
@@ -74,13 +88,25 @@ impl StatusCode {
     }
 }
 
-/// The index of an exception in a list, to which it is added if there is room. Further ones are taken for the last.
-pub(super) fn exception_index(all: &mut Vec<(&'static str, Box<str>)>, exception: (&'static str, Box<str>)) -> u16 {
-    let known = all.iter().position(|other| *other == exception);
-    if known.is_none() && all.len() < EXCEPTIONS_MAX {
-        all.push(exception);
+/// The index of a cause in a list, to which it is added if there is room.
+pub(super) fn cause_index(all: &mut Vec<Cause>, cause: Cause) -> Option<u16> {
+    let index = all.iter().position(|other| *other == cause).unwrap_or(all.len());
+    if index >= CAUSES_MAX {
+        return None;
     }
-    u16::try_from(known.unwrap_or(all.len() - 1)).expect("exceptions are limited")
+    if index == all.len() {
+        all.push(cause);
+    }
+    u16::try_from(index).ok()
+}
+
+/// Adds the instance of a stream to `all`, and returns its key.
+fn instance_key(all: &mut HashMap<u64, Instance>, stream: &Stream) -> u64 {
+    let named = INSTANCE_KEYS.into_iter().filter_map(|field| Some((field, text_of(&stream.resource, field)?)));
+    let Some((field, name)) = named.clone().next() else { return 0 };
+    let key = shape_key(name);
+    all.entry(key).or_insert_with(|| Instance { field, names: named.map(|(_, name)| name.into()).collect() });
+    key
 }
 
 /// The columns of a batch that hold some attributes.
@@ -111,18 +137,36 @@ impl<'a> Attributes<'a> {
     }
 }
 
+/// Reads the spans of a piece, and returns them with their bytes. `None` if they could not all be read.
+pub(super) fn read(
+    context: &mut FindingsContext<'_>,
+    piece: &Piece,
+    filter: &Filter,
+) -> Result<Option<(Vec<Reader>, u64)>, QueryError> {
+    let mut scan = scan_all(&piece.snapshot, filter, piece.range, context.guard, || Ok(Reader::new()))?;
+    let mut bytes = 0;
+    for reader in &mut scan.outputs {
+        reader.spans.shrink_to_fit();
+        bytes += reader.held - reader.spans.len() as u64 * (SPAN_BYTES - size_of::<SampledSpan>() as u64)
+            + size_of::<Reader>() as u64;
+    }
+    Ok(context.count(0, scan.cut_short, scan.work).then_some((scan.outputs, bytes)))
+}
+
 /// Keeps the spans that one worker reads.
 pub(super) struct Reader {
     pub(super) classifier: Classifier,
     pub(super) spans: Vec<SampledSpan>,
-    pub(super) exceptions: Vec<(&'static str, Box<str>)>,
-    held: u64,
+    pub(super) causes: Vec<Cause>,
+    pub(super) instances: HashMap<u64, Instance>,
+    /// The memory of its spans in a sample.
+    pub(super) held: u64,
 }
 
 impl Reader {
     pub(super) fn new() -> Reader {
         let classifier = Classifier::new(Detail { names: Names::Frequent, has_attributes: true });
-        Reader { classifier, spans: Vec::new(), exceptions: Vec::new(), held: 0 }
+        Reader { classifier, spans: Vec::new(), causes: Vec::new(), instances: HashMap::new(), held: 0 }
     }
 }
 
@@ -145,7 +189,7 @@ impl Accumulator for Reader {
         let span_ids = columns.span_ids()?;
         let statuses = columns.read(|columns| Attributes::new(columns.batch(), &STATUS_KEYS))?;
         let scheduled = columns.read(|columns| Attributes::new(columns.batch(), &SCHEDULED_KEYS))?;
-        let error_types = columns.read(|columns| Attributes::new(columns.batch(), &ERROR_TYPE_KEYS))?;
+        let error_types = columns.read(|columns| Attributes::new(columns.batch(), &[ERROR_TYPE_KEY]))?;
         let rows = self.classifier.classify(&class_columns, matches.rows());
         let classes = &self.classifier.classes;
         // Events and links are long, and few spans need them.
@@ -153,23 +197,41 @@ impl Accumulator for Reader {
         let events = if has_errors { Some(spans.added(AddedAttribute::Events)?) } else { None };
         let has_consumers = rows.iter().any(|(_, class)| classes[*class].kind == SpanKind::Consumer);
         let links = if has_consumers { Some(spans.added(AddedAttribute::Links)?) } else { None };
+        let messages =
+            if has_errors && has_consumers { Some(spans.added(AddedAttribute::StatusMessage)?) } else { None };
+        let streams = columns.streams();
+        let stream_indexes = columns.stream_indexes()?;
+        let mut instances: Vec<Option<u64>> = vec![None; streams.len()];
         for (row, class) in rows {
             let span_class = &classes[class];
             let trace_id = &trace_ids[row];
             let is_consumer = span_class.kind == SpanKind::Consumer;
-            let exception = if span_class.is_error
-                && let Some(events) = &events
-            {
-                events
-                    .text(row)
-                    .and_then(exception_in)
-                    .or_else(|| error_types.values(row).find_map(|(_, value)| error_type(value)))
-            } else {
-                None
-            };
             let links = if is_consumer { links.as_ref().and_then(|links| links.text(row)) } else { None };
             // Only the status of a request or of a failed call is looked at.
             let has_status = span_class.kind == SpanKind::Server || span_class.is_error;
+            let status = if has_status {
+                statuses
+                    .values(row)
+                    .filter_map(|(key, value)| status_from_attribute(key, value))
+                    .max_by_key(|status| status.is_client_error())
+            } else {
+                None
+            };
+            let cause = if !span_class.is_error {
+                None
+            } else if messages.as_ref().and_then(|messages| messages.text(row)) == Some(LEASE_EXPIRED) {
+                Some(Cause::LeaseExpired)
+            } else {
+                // The status of a call tells a callee that fails from one that does not answer. A proxy says that itself.
+                let response = if span_class.kind.is_call() && span_class.proxy.is_none() { status } else { None };
+                let thrown = events.as_ref().and_then(|events| events.text(row)).and_then(Cause::from_events);
+                thrown
+                    .or_else(|| error_types.values(row).find_map(|(_, value)| Cause::from_error_type(value)))
+                    .or(response.map(|status| Cause::Status { field: status.field(), code: status.code }))
+            };
+            let stream = stream_indexes[row] as usize;
+            let instance =
+                *instances[stream].get_or_insert_with(|| instance_key(&mut self.instances, &streams[stream]));
             self.spans.push(SampledSpan {
                 trace_id: *trace_id,
                 key: pairing_key(trace_id, &span_ids[row]),
@@ -178,22 +240,16 @@ impl Accumulator for Reader {
                 start: times[row],
                 nanos: durations[row].max(0),
                 class,
-                status: if has_status {
-                    statuses
-                        .values(row)
-                        .filter_map(|(key, value)| status_from_attribute(key, value))
-                        .max_by_key(|status| status.is_client_error())
-                } else {
-                    None
-                },
-                exception: exception.map(|exception| exception_index(&mut self.exceptions, exception)),
+                status,
+                cause: cause.and_then(|cause| cause_index(&mut self.causes, cause)),
+                instance,
                 is_scheduled: is_consumer && scheduled.values(row).next().is_some(),
                 is_in_slice: false,
                 is_whole: false,
             });
         }
-        let more =
-            (self.spans.len() as u64 * SPAN_BYTES + 2 * self.classifier.memory_bytes()).saturating_sub(self.held);
+        let table_bytes = 2 * self.classifier.memory_bytes() + 4 * ENTRY_BYTES * self.instances.len() as u64;
+        let more = (self.spans.len() as u64 * SPAN_BYTES + table_bytes).saturating_sub(self.held);
         self.held += more;
         held.take(more)
     }
@@ -206,18 +262,4 @@ fn status_from_attribute(key: usize, value: Value) -> Option<StatusCode> {
         _ => return None,
     };
     Some(StatusCode { key: u8::try_from(key).ok()?, code })
-}
-
-/// The type of the last exception in the text form of a list of events.
-fn exception_in(events: &str) -> Option<(&'static str, Box<str>)> {
-    let (_, rest) = events.rsplit_once(r#""exception.type":""#)?;
-    let name = rest.split('"').next().filter(|name| (1..=EXCEPTION_BYTES_MAX).contains(&name.len()))?;
-    // PHP's namespaces are the only escapes in real names.
-    Some((EVENT_TYPE_FIELD, name.replace(r"\\", r"\").into()))
-}
-
-/// A number there only repeats the status code.
-fn error_type(value: Value) -> Option<(&'static str, Box<str>)> {
-    let Value::Str(name) = value else { return None };
-    (name.len() <= EXCEPTION_BYTES_MAX && name.contains(char::is_alphabetic)).then_some((ERROR_TYPE_KEYS[0], name))
 }

@@ -61,10 +61,10 @@ impl Sample {
         std::iter::successors(self.parent(of), |at| self.parent(*at)).take_while(move |at| *at != of).take(DEPTH_MAX)
     }
 
-    /// The children that a span may wait for: all but the consumers of its messages.
+    /// The children that a span may wait for: all but the consumers of its messages, and their time in the queue.
     pub(crate) fn children(&self, of: usize) -> impl Iterator<Item = usize> {
         let all = std::iter::successors(index(self.tree.first_children[of]), |at| index(self.tree.next_siblings[*at]));
-        all.filter(|child| self.class(*child).kind != SpanKind::Consumer)
+        all.filter(|child| self.class(*child).kind != SpanKind::Consumer && !self.operation(*child).is_time_in_queue())
     }
 
     /// A span and those descendants that are reached through spans for which `is_entered` holds.

@@ -211,6 +211,39 @@ fn a_database_that_stops_is_a_new_incident_with_all_its_routes() {
 }
 
 #[test]
+fn a_tenant_that_a_captured_header_names_is_found() {
+    let scene = Scene::new(ENDS, |second| {
+        let mut span = failed_if(second >= BEGINS && second % 7 == 3, request("pay", "POST /", 9));
+        let tenant = Value::Str(format!("t{}", second % 7).into());
+        span.attributes.push(("http.request.header.x-tenant-id".into(), Value::Array(vec![tenant])));
+        vec![span]
+    });
+    scene.check("pay: 100% errors in POST / for http.request.header.x-tenant-id=t3");
+}
+
+#[test]
+fn an_error_that_grows_with_the_traffic_is_not_new() {
+    let scene = Scene::new(900, |second| {
+        let requests =
+            (1..=if second < 600 { 1 } else { 8 }).flat_map(|trace| in_trace(trace, [request("shop", "GET /", 5)]));
+        let is_unlucky = second % if second < 600 { 40 } else { 5 } == 1;
+        requests
+            .chain([if is_unlucky { line("shop", 1, 17, "stale version") } else { line("other", 0, 9, "done") }])
+            .collect()
+    });
+    scene.check_calm();
+}
+
+#[test]
+fn requests_that_panic_before_their_span_has_its_route_are_a_share_of_that_route() {
+    let scene = Scene::new(ENDS, |second| {
+        let panics = second >= BEGINS && second % 4 == 0;
+        vec![failed_if(panics, request("stock", if panics { "POST" } else { "POST /reserve" }, 9))]
+    });
+    scene.check("stock: 25% errors in POST, POST /reserve");
+}
+
+#[test]
 fn a_call_that_always_fails_is_not_the_cause() {
     let scene = Scene::new(ENDS, |second| {
         let probe = with(timed(Client, "pay", "GET", 2, 1, 1, 2), "server.address", "metadata.example");

@@ -86,7 +86,7 @@ fn with_new_position(report: impl Fn(Record, &str) -> Vec<Record>) -> Scene {
 #[test]
 fn a_known_type_from_a_new_place_is_a_finding() {
     let scene = with_new_position(|span, stack| vec![thrown(span, "Missing", stack)]);
-    scene.check("shop: 3.4% errors in GET / (Missing in review (views.py))");
+    scene.check("shop: Missing in review (views.py) — 3.4% errors in GET /");
     assert_eq!(groups(&scene).iter().map(|group| group.is_new).collect::<Vec<_>>(), [false, true]);
 }
 

@@ -148,6 +148,52 @@ fn an_incident_that_a_person_has_closed_stays_closed() {
     assert_eq!(watch(&scene, (34 * 60..60 * 60).step_by(120), &mut tracked), []);
 }
 
+#[test]
+fn an_incident_that_gets_clearly_worse_is_sent_once_more_with_its_present_figures() {
+    let scene = Scene::new(900, |second| {
+        vec![failed_if(second >= 700 || (second >= 500 && second % 5 == 0), request("api", "GET /", 20))]
+    });
+    let mut tracked = Vec::new();
+    for (seconds, notices, headline) in
+        [(500..701, 1, "api: 20% errors in GET /"), (725..900, 2, "api: 100% errors in GET /")]
+    {
+        watch(&scene, seconds.step_by(25), &mut tracked);
+        let [incident] = &tracked[..] else { panic!("{tracked:#?}") };
+        let cause = &incident.findings[0];
+        assert_eq!(
+            (incident.notices().count(), &*cause.headline(), cause.since()),
+            (notices, headline, scene.time(500))
+        );
+    }
+    scene.check_numbers(&scene.detect_at(900, &tracked, None));
+}
+
+#[test]
+fn an_outage_after_a_small_fault_of_one_route_is_a_new_incident() {
+    let scene = Scene::new(900, |second| {
+        let fails = |route: u8| second >= 800 || (route == 3 && (400..530).contains(&second) && second % 4 == 0);
+        (1..=3)
+            .flat_map(|route| in_trace(route, [failed_if(fails(route), request("api", &format!("GET /{route}"), 20))]))
+            .collect()
+    });
+    let mut tracked = Vec::new();
+    watch(&scene, (420..900).step_by(40), &mut tracked);
+    let causes: Vec<_> =
+        tracked.iter().map(|incident| (incident.findings[0].headline(), incident.findings[0].since())).collect();
+    let expected = [("api: 26% errors in GET /3", 400), ("api: 100% errors in GET /1, GET /2, GET /3", 800)];
+    assert_eq!(causes, expected.map(|(headline, second)| (headline.to_owned(), scene.time(second))));
+}
+
+#[test]
+fn a_peak_within_a_fault_of_hours_is_sent_again_and_its_end_is_no_recovery() {
+    let scene = api(160, |second| Some((140..146).contains(&(second / 60)) || (second >= BEGINS && second % 15 == 0)));
+    let mut tracked = Vec::new();
+    let minutes = [32, 33, 34, 100, 139, 141, 143, 145, 150, 153, 159];
+    let events = watch(&scene, minutes.into_iter().map(|minute| minute * 60), &mut tracked);
+    assert!(matches!(events[..], [(_, "opens")]), "{events:?}");
+    assert_eq!(tracked[0].notices().count(), 2);
+}
+
 /// Written by the version in its name, and never changed: it must open in every later one.
 #[test]
 fn the_sample_of_a_tracked_incident_opens() {
@@ -156,6 +202,17 @@ fn the_sample_of_a_tracked_incident_opens() {
     let headlines: Vec<String> = incident.findings.iter().map(Finding::headline).collect();
     assert_eq!(headlines, ["shop: 100% errors in calls to mysql", "shop: new error: no database"]);
     assert_eq!((incident.opened, incident.closed, incident.severity.name()), (NOW, None, "critical"));
+}
+
+/// Likewise, in the second layout.
+#[test]
+fn the_sample_of_an_incident_that_was_sent_again_opens() {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/formats/tracked-incidents-1/incident-layout-2");
+    let incident = TrackedIncident::decode(&std::fs::read(path).unwrap()).unwrap();
+    let fault = incident.findings[0].fault().unwrap();
+    assert_eq!(fault.headline(), "shop: ConnectException: refused — 100% errors in calls to mysql");
+    assert_eq!((fault.remarks().concat(), fault.worsened), ("statement: SELECT 1".to_owned(), Some(NOW)));
+    assert_eq!(Vec::from_iter(incident.notices().map(|notice| notice.service)).join(" "), "nginx shop");
 }
 
 #[test]
@@ -193,7 +250,9 @@ mod suite_properties {
         assert!(matches!(events[..], [(31, "opens"), (35..=37, "closes")]), "{events:?}");
         let id = tracked[0].id.clone();
         let events = watch(&scene, (44 * 60..58 * 60).step_by(30), &mut tracked);
-        assert!(matches!(events[..], [(45..=46, "opens")]), "{events:?}");
+        assert!(matches!(events[..], [(45..=46, "opens"), (52, "closes")]), "{events:?}");
+        let cause = &tracked[0].findings[0];
+        assert_eq!((cause.since(), &*cause.headline()), (scene.time(45 * 60), "api: 100% errors in GET /"));
         assert_eq!(tracked.iter().map(|incident| (&incident.id, incident.recurrences)).collect::<Vec<_>>(), [(&id, 1)]);
     }
 

@@ -141,13 +141,18 @@ fn a_handler_that_raises_to_say_not_found_has_not_failed() {
 #[test]
 fn a_grpc_server_that_is_down_is_named_by_who_answered_before() {
     let scene = scene("grpc-down", "fault");
-    scene.check("stock: 100% errors in calls from web");
+    scene.check(
+        "stock: _InactiveRpcError: failed to connect to all addresses; last error: UNKNOWN: ipv4:127.0.0.1:24051: \
+         Failed to connect to remote host: Connecti… — 100% errors in calls from web",
+    );
     assert_eq!(edges(&scene), ["web > stock 600 100"]);
 }
 
 #[test]
 fn a_new_query_that_always_fails_is_found() {
-    scene("java-new-query", "fault").check("web: 100% errors in calls to postgresql/shop");
+    scene("java-new-query", "fault").check(
+        "web: PSQLException: ERROR: relation \"reviews\" does not exist — 100% errors in calls to postgresql/shop",
+    );
 }
 
 mod suite_properties {
@@ -156,9 +161,11 @@ mod suite_properties {
     #[test]
     fn failures_without_a_status_are_found_at_their_service() {
         scene("spring-handler", "fault").check("web: 100% errors in http get /orders/{id}");
-        scene("bullmq-throws", "fault").check("worker: 100% errors in process receipts");
-        scene("grpc-raises", "fault").check("stock: 100% errors in /shop.Stock/Get");
-        scene("celery", "fault").check("worker: 100% errors in run/tasks.send_receipt");
+        scene("bullmq-throws", "fault")
+            .check("worker: Error: order 13 has no address — 100% errors in process receipts");
+        scene("grpc-raises", "fault").check("stock: KeyError: 'desk' — 100% errors in /shop.Stock/Get");
+        scene("celery", "fault")
+            .check("worker: ValueError: order 13 has no address — 100% errors in run/tasks.send_receipt");
     }
 
     #[test]
@@ -204,7 +211,10 @@ mod suite_properties {
         let exception = read("java-preview/fault.logs");
         failing.logs = repeated(Signal::Logs, |number| (number >= HEALTHY).then(|| exception.clone()));
         let headlines = failing.headlines().concat();
-        assert_eq!(headlines[0], "web: 100% errors in calls to postgresql/shop");
+        assert_eq!(
+            headlines[0],
+            "web: PSQLException: ERROR: division by zero — 100% errors in calls to postgresql/shop"
+        );
         assert!(headlines[1].contains("PSQLException: ERROR: division by zero"), "{headlines:?}");
         let expected = ["rabbitmq/orders > worker 100 0", "web > postgresql/shop 500 0", "web > rabbitmq/orders 100 0"];
         assert_eq!(edges(&scene("java-preview", "rabbit")), expected);

@@ -116,6 +116,15 @@ fn a_target_that_is_down_is_found_and_one_failed_scrape_is_not() {
 }
 
 #[test]
+fn a_slow_request_is_not_blamed_on_the_time_of_its_message_in_the_queue() {
+    let scene = Scene::new(ENDS, |second| {
+        let (took, waited) = if second < BEGINS { (10, 5) } else { (900, 20_000) };
+        vec![request("shop", "POST /", took), timed(SpanKind::Internal, "outrigger", "wait in orders", 2, 1, 3, waited)]
+    });
+    scene.check("shop: POST / slow (p95 902ms, was 10ms)");
+}
+
+#[test]
 fn a_jump_in_refused_requests_is_found() {
     let scene = Scene::new(ENDS, |second| {
         let is_refused = second % if second < BEGINS { 50 } else { 2 } == 0;

@@ -1,14 +1,16 @@
 //! The bytes of a tracked incident. docs/formats/tracked-incidents.md draws them.
 
 use crate::fault::{CallTarget, Caller, Detail, DetailKind, Fault, FaultKind, FaultStats, Only};
-use crate::finding::{Finding, Severity};
-use crate::tracked_incident::TrackedIncident;
+use crate::finding::{Finding, PatternSource, Severity};
+use crate::tracked_incident::{Notice, TrackedIncident};
 use crate::{NewPattern, Release, SharedValue};
 use basics::Timestamp;
 use engine::{TableReader, TableWriter};
 use insights::{NodeKind, Stats};
 use model::{Environment, ProxyRefusal, TimeRange};
 
+/// Begins an incident in the second layout. One in the first begins with the length of its id, which is never 0.
+const LAYOUT_2: [u8; 2] = [0, 2];
 const NODE_KINDS: [NodeKind; 5] =
     [NodeKind::Service, NodeKind::Database, NodeKind::Cache, NodeKind::Queue, NodeKind::External];
 
@@ -16,22 +18,73 @@ impl TrackedIncident {
     /// Its stored form.
     pub fn encode(&self) -> Vec<u8> {
         let mut out = TableWriter::default();
+        out.0.extend(LAYOUT_2);
         self.write(&mut out);
-        if let Some(environment) = &self.environment {
-            environment.0.write(&mut out);
+        self.environment.as_ref().map(|environment| environment.0.clone()).write(&mut out);
+        self.earlier_notices.write(&mut out);
+        for finding in &self.findings {
+            write_additions(finding, &mut out);
         }
         out.0
     }
 
     /// `None` for bytes that [`TrackedIncident::encode`] does not make.
     pub fn decode(bytes: &[u8]) -> Option<TrackedIncident> {
-        let mut input = TableReader(bytes);
+        let after_mark = bytes.strip_prefix(&LAYOUT_2);
+        let mut input = TableReader(after_mark.unwrap_or(bytes));
         let mut incident = TrackedIncident::read(&mut input)?;
-        if !input.0.is_empty() {
+        if after_mark.is_some() {
+            incident.environment = Option::read(&mut input)?.map(Environment);
+            incident.earlier_notices = TableCodec::read(&mut input)?;
+            for finding in &mut incident.findings {
+                read_additions(finding, &mut input)?;
+            }
+        } else if !input.0.is_empty() {
             incident.environment = Some(Environment(TableCodec::read(&mut input)?));
+        }
+        if after_mark.is_none() {
+            for finding in &mut incident.findings {
+                add_causes(finding);
+            }
         }
         Some(incident).filter(|incident| input.0.is_empty() && !incident.findings.is_empty())
     }
+}
+
+/// The first layout has the exception of a fault only in its detail.
+fn add_causes(finding: &mut Finding) {
+    if let Finding::Fault(fault) = finding {
+        fault.causes = fault.detail(DetailKind::Exception).map(|detail| detail.names.clone()).unwrap_or_default();
+        fault.error = fault.causes.first().cloned();
+    }
+}
+
+/// Writes the fields of a finding that the first layout lacks.
+fn write_additions(finding: &Finding, out: &mut TableWriter) {
+    match finding {
+        Finding::Fault(fault) => {
+            fault.error.write(out);
+            fault.statement.write(out);
+            fault.causes.write(out);
+            fault.cause_condition.write(out);
+            fault.worsened.write(out);
+        }
+        Finding::Pattern(pattern) => pattern.source.write(out),
+    }
+}
+
+fn read_additions(finding: &mut Finding, input: &mut TableReader<'_>) -> Option<()> {
+    match finding {
+        Finding::Fault(fault) => {
+            fault.error = TableCodec::read(input)?;
+            fault.statement = TableCodec::read(input)?;
+            fault.causes = TableCodec::read(input)?;
+            fault.cause_condition = TableCodec::read(input)?;
+            fault.worsened = TableCodec::read(input)?;
+        }
+        Finding::Pattern(pattern) => pattern.source = TableCodec::read(input)?,
+    }
+    Some(())
 }
 
 trait TableCodec: Sized {
@@ -90,17 +143,20 @@ as_number! {
     Severity: |one| index_in(&Severity::ALL, one), |index| at(&Severity::ALL, index);
     FaultKind: |one| index_in(&FaultKind::ALL, one), |index| at(&FaultKind::ALL, index);
     DetailKind: |one| index_in(&DetailKind::ALL, one), |index| at(&DetailKind::ALL, index);
+    PatternSource: |one| index_in(&PatternSource::ALL, one), |index| at(&PatternSource::ALL, index);
     NodeKind: |one| index_in(&NODE_KINDS, one), |index| at(&NODE_KINDS, index);
     ProxyRefusal: |one| index_in(&ProxyRefusal::ALL, one), |index| at(&ProxyRefusal::ALL, index);
 }
 
 as_fields! {
-    TrackedIncident { id, service, severity, opened, closed, is_dismissed, recurrences, findings; environment }
+    TrackedIncident { id, service, severity, opened, closed, is_dismissed, recurrences, findings; environment, earlier_notices }
+    Notice { service, severity }
     Fault {
         id, incident, kind, service, called, caller, refusal, only, operations, since, until, episodes, during, counted, before,
-        baseline, is_sampled_unevenly, slow_nanos, passed_on_by, release, shared, detail, query, all_query
+        baseline, is_sampled_unevenly, slow_nanos, passed_on_by, release, shared, detail, query, all_query;
+        error, statement, causes, cause_condition, worsened
     }
-    NewPattern { id, incident, is_error, service, pattern, message, since, until, records, counted, before, baseline, shared, query; record }
+    NewPattern { id, incident, is_error, service, pattern, message, since, until, records, counted, before, baseline, shared, query; record, source }
     CallTarget { name, kind }
     Caller { name, is_refused }
     Only { field, value, others }

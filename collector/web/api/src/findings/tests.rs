@@ -33,6 +33,11 @@ fn a_finding_with_everything_is_described() {
         }),
         all_query: "service=pay".into(),
         refusal: None,
+        error: Some("KeyError: 'vat'".into()),
+        statement: None,
+        causes: Vec::new(),
+        cause_condition: String::new(),
+        worsened: None,
         only: Some(Only { field: "tenant.id".into(), value: "coral".into(), others: stats }),
         episodes: 2,
         kind: FaultKind::Failure,
@@ -52,12 +57,13 @@ fn a_finding_with_everything_is_described() {
     };
     let shown = check_schema("Fault", &fault(&found));
     assert_eq!((&shown["calls"]["kind"], &shown["during"]["errors"]), (&json!("cache"), &json!(3)));
-    assert_eq!(shown["title"], "pay: 60% errors in calls from shop for tenant.id=coral (KeyError)");
+    assert_eq!(shown["title"], "pay: KeyError: 'vat' — 60% errors in calls from shop for tenant.id=coral");
     let said = NewPattern {
         service: "pay".into(),
         id: "message:pay:1".into(),
         incident: "pay-0".into(),
         is_error: true,
+        source: findings::PatternSource::Message,
         counted: time,
         baseline: time,
         pattern: "charge <_> failed".into(),

@@ -279,7 +279,7 @@ test('the services page names the fault, the deployment before it and who passes
   const { page, context } = await open(browser, '/ui/services?since=15m');
   await page.locator('.finding h1').waitFor();
   expect(await page.locator('.finding h1').innerText()).toMatch(
-    /^payment: \d\d(?:\.\d)?% errors in calls to cards\.acme\.internal (?:since|from)/,
+    /^payment: \w+: .+ — \d\d(?:\.\d)?% errors in calls to cards\.acme\.internal (?:since|from)/,
   );
   expect(await page.locator('.finding p').innerText()).toMatch(
     /^2[0-9.]+ s after version 2\.14\.0 was deployed, also affects /,

@@ -3456,7 +3456,10 @@ export interface components {
             caller: components["schemas"]["FaultCaller"] | null;
             /** @description The dependency that the service calls, if that dependency has no span with more detail; or the queue that it reads. */
             calls: components["schemas"]["Callee"] | null;
-            /** @description The time of the fault, from the start of `compared_with` at the earliest. */
+            /**
+             * @description The time of the fault, from the start of `compared_with` at the earliest. It leaves out the time before the fault got
+             *     clearly worse, and times in which another fault distorts its figures.
+             */
             counted: components["schemas"]["Range"] | null;
             detail: components["schemas"]["FaultDetail"] | null;
             /** @description All such spans in `counted`. */
@@ -3466,6 +3469,8 @@ export interface components {
              * @description The number of separate bursts; 1 if the fault had no pause.
              */
             episodes: number;
+            /** @description The exception of the failures as `Type: message`, or the error with which a consumer settled a message. */
+            error?: string;
             /** @description Identifies the fault by kind and location. The ID is stable across time ranges, and a recurrence has the same ID. */
             id: string;
             /**
@@ -3479,7 +3484,7 @@ export interface components {
              */
             is_sampled_unevenly: boolean;
             /** @enum {string} */
-            kind: "failure" | "delay" | "refusals" | "wait" | "missing" | "silence" | "traffic" | "backlog" | "down" | "cpu" | "memory";
+            kind: "failure" | "delay" | "refusals" | "wait" | "missing" | "silence" | "traffic" | "backlog" | "down" | "cpu" | "memory" | "heap" | "gc" | "pool" | "threads" | "workers" | "instance" | "dead_letters" | "unsettled";
             /**
              * @description The one value of an attribute that is affected, if the other spans of these operations are fine. `during`, `before` and
              *     `q` then refer to the spans with that value. `before` has no spans if the value is a new version or instance.
@@ -3503,7 +3508,7 @@ export interface components {
             refusal: "circuit_breaker" | "rate_limit" | "unauthorised" | "no_healthy_host" | "no_route" | null;
             /** @description A version of the service that appeared at most 15 minutes earlier. */
             release: components["schemas"]["Release"] | null;
-            /** @description For a `backlog` this is the consumer group, and for a target that is `down` its job. */
+            /** @description For a finding about a queue this is the consumer group or subscription, and for a target that is `down` its job. */
             service: string;
             shared: components["schemas"]["SharedAttribute"][];
             /** Format: date-time */
@@ -3513,6 +3518,8 @@ export interface components {
              * @description The threshold for slow spans; null if the fault has only errors.
              */
             slow_from_nano: number | null;
+            /** @description The database statement that nearly all affected spans run. */
+            statement?: string;
             /**
              * @description The finding as one line of English.
              * @default
@@ -3528,6 +3535,11 @@ export interface components {
             name: string;
             /** @description Some calls were refused on the way, by a proxy or with 503. `refusal` has the reason, if a proxy gave one. */
             refused: boolean;
+            /**
+             * @description The calls fail after waiting for the service in vain.
+             * @default false
+             */
+            unanswered: boolean;
         };
         /** @description What traces or metrics say about a fault. Unused fields are empty or 0. */
         FaultDetail: {
@@ -3541,9 +3553,11 @@ export interface components {
              *     waits longer for all of these, whose own spans are as fast as before. `repeats`: a sampled request makes this call `value`
              *     times. `missing_spans`, `missing_lines`: `value` is the share of sampled requests that still have the first of these. `wait`:
              *     the median wait of sampled messages, in nanoseconds. `sent`: what was sent to a silent service. `metric`: the latest value.
+             *     `frequent`: the share of sampled requests that have this step. `instances`: these `value` of `before` instances have stopped.
+             *     `expired_leases`: the consumer did not settle its messages. `messages`: the failures are attempts at the messages with these ids.
              * @enum {string}
              */
-            kind: "exception" | "status" | "span" | "callees" | "repeats" | "missing_spans" | "missing_lines" | "wait" | "sent" | "metric";
+            kind: "exception" | "status" | "span" | "callees" | "repeats" | "missing_spans" | "missing_lines" | "wait" | "sent" | "metric" | "frequent" | "instances" | "expired_leases" | "messages";
             names: string[];
             /** @description The query behind `value`: PromQL for `metric`, and otherwise a search for spans. */
             q: string;
@@ -3568,7 +3582,7 @@ export interface components {
             p95_nano: number | null;
             /**
              * Format: uint64
-             * @description Spans that took at least `slow_from_nano`.
+             * @description Spans that took at least `slow_from_nano`. Of a failure, only its failed spans count.
              */
             slow: number;
             /** Format: uint64 */
@@ -4404,7 +4418,10 @@ export interface components {
              * @default
              */
             incident: string;
-            /** @description The pattern with the values that all its records share, and `…` for the rest. */
+            /**
+             * @description The pattern with the values that all its records share, and `…` for the rest. For exceptions it is their type and
+             *     message, and for access logs their statuses and path.
+             */
             message: string;
             /** @description With `<_>` for the parts that can vary. */
             pattern: string;

@@ -27,7 +27,18 @@ test.each([
   [{}, '25% errors in GET /a, GET /b'],
   [{ operations: ['a', 'b', 'c', 'd', 'e'] }, '25% errors in a, b, c and 2 more'],
   [{ is_sampled_unevenly: true }, '50 errors in GET /a, GET /b'],
-  [detail('exception', 'KeyError'), '25% errors in GET /a, GET /b (KeyError)'],
+  [detail('exception', 'KeyError'), 'KeyError — 25% errors in GET /a, GET /b'],
+  [{ error: 'KeyError: vat' }, 'KeyError: vat — 25% errors in GET /a, GET /b'],
+  [{ caller: { name: 'web', refused: false, unanswered: true } }, 'does not answer — 25% errors in calls from web'],
+  [
+    { ...detail('messages', 'm-7'), operations: ['process'], error: 'too long' },
+    'message m-7 keeps failing in process — too long',
+  ],
+  [
+    { kind: 'heap', ...detail('metric', 'shop-0', 0.97) },
+    'heap at 97% of its limit after garbage collection in shop-0',
+  ],
+  [{ kind: 'pool', ...detail('metric', 'shop-0', 5.8) }, 'connection pool exhausted in shop-0, with 6 waiting'],
   [{ kind: 'delay', during: { ...figures, p50_nano: 9e7 } }, 'GET /a, GET /b slow (p50 90 ms, was 10 ms)'],
   [
     { kind: 'delay', during: { ...figures, p95_nano: 9e8 }, ...detail('callees', 'db') },

@@ -42,6 +42,24 @@ const text = texts({
     down: (targets: string) => `${targets} cannot be scraped`,
     cpu: (part: string, instances: string) => `CPU at ${part} of its limit in ${instances}`,
     memory: (part: string, instances: string) => `memory at ${part} of its limit in ${instances}`,
+    heap: (part: string, instances: string) => `heap at ${part} of its limit after garbage collection in ${instances}`,
+    gc: (part: string, instances: string) => `${part} of the time spent in garbage collection in ${instances}`,
+    workers: (part: string, instances: string) => `request threads ${part} busy in ${instances}`,
+    pool: (waiters: string, instances: string) => `connection pool exhausted in ${instances}, with ${waiters} waiting`,
+    threads: (now: string, before: string, instances: string) => `${now} threads in ${instances} (was ${before})`,
+    stopped: (some: string, all: string, instances: string) => `${some} of ${all} instances stopped (${instances})`,
+    deadLetter: (id: string, topic: string) => `message ${id} from ${topic} became a dead letter`,
+    deadLetters: (times: string, topic: string) =>
+      `${plural(times, 'new dead letter')} from ${topic} within two minutes`,
+    unsettled: (times: string, topic: string) =>
+      `no message from ${topic} acknowledged, and ${times} redelivered within a minute`,
+    unanswered: (hasEnded: boolean) => `${hasEnded ? 'did' : 'does'} not answer`,
+    leases: (hasEnded: boolean) =>
+      `leases ${hasEnded ? 'expired before messages were' : 'expire before messages are'} settled`,
+    poison: (ids: string, work: string, hasEnded: boolean) =>
+      `message ${ids} ${hasEnded ? 'kept' : 'keeps'} failing in ${work}`,
+    frequent: (step: string, hasEnded: boolean) => `${step} ${hasEnded ? 'ran' : 'runs'} more often`,
+    inRequests: (now: string, before: string) => `in ${now} of sampled requests, was ${before}`,
     logs: (isError: boolean, message: string) => `new ${isError ? 'error' : 'warning'} “${message}”`,
     requests: 'requests',
     andMore: (names: string, more: number) => `${names} and ${more} more`,
@@ -80,6 +98,20 @@ const text = texts({
     down: (targets: string) => `${targets} 스크레이프 실패`,
     cpu: (part: string, instances: string) => `${instances}의 CPU 사용량이 한도의 ${part}`,
     memory: (part: string, instances: string) => `${instances}의 메모리 사용량이 한도의 ${part}`,
+    heap: (part: string, instances: string) => `${instances}의 GC 후 힙 사용량이 한도의 ${part}`,
+    gc: (part: string, instances: string) => `${instances}에서 실행 시간의 ${part}를 GC에 사용`,
+    workers: (part: string, instances: string) => `${instances}의 요청 스레드 사용률 ${part}`,
+    pool: (waiters: string, instances: string) => `${instances}의 커넥션 풀 고갈(${waiters}건 대기)`,
+    threads: (now: string, before: string, instances: string) => `${instances}의 스레드 ${now}개(이전 ${before}개)`,
+    stopped: (some: string, all: string, instances: string) => `인스턴스 ${all}개 중 ${some}개 중단(${instances})`,
+    deadLetter: (id: string, topic: string) => `${topic}의 메시지 ${id} 데드 레터로 이동`,
+    deadLetters: (times: string, topic: string) => `${topic}에서 2분간 데드 레터 ${times}건 발생`,
+    unsettled: (times: string, topic: string) => `${topic}에서 1분간 처리 완료 없이 ${times}건 재전달`,
+    unanswered: () => '응답 없음',
+    leases: () => '메시지 처리 완료 전에 리스 만료',
+    poison: (ids: string, work: string) => `${work}에서 메시지 ${ids} 반복 실패`,
+    frequent: (step: string) => `${step} 실행 빈도 증가`,
+    inRequests: (now: string, before: string) => `표본 요청의 ${now}에서 실행, 이전 ${before}`,
     logs: (isError: boolean, message: string) => `새 ${isError ? '오류' : '경고'} 로그 “${message}”`,
     requests: '요청',
     andMore: (names: string, more: number) => `${names} 외 ${more}개`,
@@ -177,19 +209,13 @@ export function whatOf(fault: Fault): string {
   const [work, names, value] = [workOf(fault), listed(detail?.names ?? []), detail?.value ?? 0];
   const [part, times] = [share(affectedShare(during)), count(during.affected)];
   const queue = fault.calls?.name ?? '';
+  const hasEnded = Boolean(fault.until);
   switch (fault.kind) {
-    case 'failure': {
-      const what = isUneven ? text().failsTimes(work, times) : text().fails(work, part);
-      return detail?.kind === 'exception' ? `${what} (${names})` : what;
-    }
-    case 'delay': {
-      const name = percentileOf(fault);
-      // A new version or instance has no past.
-      const [now, then] = [during[`${name}_nano`], before[`${name}_nano`]];
-      if (then !== null && (now ?? 0) < then * GROWTH_MIN)
-        return text().someSlow(work, times, count(during.spans), took(fault.slow_from_nano));
-      return text().slow(work, `${name} ${took(now)}`, then === null ? '' : took(then));
-    }
+    case 'failure':
+      if (detail?.kind === 'messages') return dashed(text().poison(names, work, hasEnded), fault.error);
+      return dashed(reasonOf(fault), isUneven ? text().failsTimes(work, times) : text().fails(work, part));
+    case 'delay':
+      return detail?.kind === 'frequent' ? `${delayOf(fault)}: ${text().frequent(names, hasEnded)}` : delayOf(fault);
     case 'refusals':
       return isUneven ? text().refusesTimes(work, times, names) : text().refuses(work, part, names);
     case 'wait':
@@ -208,9 +234,47 @@ export function whatOf(fault: Fault): string {
       return text().down(names);
     case 'cpu':
     case 'memory':
+    case 'heap':
+    case 'gc':
+    case 'workers':
       return text()[fault.kind](share(value), names);
+    case 'pool':
+    case 'unsettled':
+      return text()[fault.kind](count(Math.round(value)), names);
+    case 'threads':
+      return text().threads(count(value), count(detail?.before ?? 0), names);
+    case 'instance':
+      return text().stopped(count(value), count(detail?.before ?? 0), names);
+    case 'dead_letters': {
+      const id = fault.shared.find(({ field }) => field === 'messaging.message.id')?.value;
+      return id ? dashed(text().deadLetter(id, names), fault.error) : text().deadLetters(count(value), names);
+    }
   }
 }
+
+const dashed = (...parts: (string | null | undefined)[]) => parts.filter(Boolean).join(' — ');
+
+/** Why spans fail, which a headline leads with. An incident file has only the type of an exception. */
+function reasonOf({ caller, detail, error, until }: Fault): string {
+  if (detail?.kind === 'expired_leases') return text().leases(Boolean(until));
+  if (caller?.unanswered) return text().unanswered(Boolean(until));
+  if (error) return plain(error);
+  return detail?.kind === 'exception' ? listed(detail.names) : '';
+}
+
+function delayOf(fault: Fault): string {
+  const { during, before } = fault;
+  const name = percentileOf(fault);
+  // A new version or instance has no past.
+  const [now, then] = [during[`${name}_nano`], before[`${name}_nano`]];
+  if (then !== null && (now ?? 0) < then * GROWTH_MIN)
+    return text().someSlow(workOf(fault), count(during.affected), count(during.spans), took(fault.slow_from_nano));
+  return text().slow(workOf(fault), `${name} ${took(now)}`, then === null ? '' : took(then));
+}
+
+/** How many requests have a step that has become frequent; empty for other faults. */
+export const frequencyOf = ({ detail }: Pick<Fault, 'detail'>) =>
+  detail?.kind === 'frequent' ? text().inRequests(share(detail.value), share(detail.before)) : '';
 
 /** The 95th percentile, unless it has grown little and the median more. */
 function percentileOf({ during, before }: Fault): 'p50' | 'p95' {
@@ -236,12 +300,14 @@ export function afterRelease({ since, release }: Fault): string {
 }
 
 export function summariseFault(fault: Fault, within: Range, affects = fault.passed_on_by): FindingSummary {
-  const shared = sharedByAll(fault.shared).filter(
-    ({ field }) => field !== fault.only?.field && !(fault.release && field === 'service.version'),
-  );
+  const shared = sharedByAll(fault.shared)
+    .filter(({ value }) => value !== fault.statement && !whatOf(fault).includes(` ${value} `))
+    .filter(({ field }) => field !== fault.only?.field && !(fault.release && field === 'service.version'));
   const facts = [
     refusedOf(fault),
     othersOf(fault),
+    frequencyOf(fault),
+    fault.statement ?? '',
     fault.episodes > 1 ? text().bursts(fault.episodes) : '',
     afterRelease(fault),
     affects.length > 0 ? text().pass(affects.join(', ')) : '',

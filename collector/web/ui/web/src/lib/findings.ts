@@ -48,7 +48,8 @@ export function findingsOf({ faults, patterns }: Findings, incident: Incident): 
 export const hasBadSpans = ({ kind }: Fault) => kind === 'failure' || kind === 'delay' || kind === 'refusals';
 
 /** Whether work fails or is not done, which is shown in red. */
-export const isOutage = ({ kind }: Fault) => ['failure', 'silence', 'backlog', 'down'].includes(kind);
+export const isOutage = ({ kind }: Fault) =>
+  ['failure', 'silence', 'backlog', 'down', 'instance', 'unsettled'].includes(kind);
 
 /** A range of the API in whole milliseconds, rounded outwards. */
 export const rangeOf = ({ start, end }: Findings['range']): Range => ({

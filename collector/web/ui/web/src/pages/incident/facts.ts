@@ -11,6 +11,7 @@ import { fullest, reasonText, type Instance } from '../../lib/instances';
 import {
   afterRelease,
   firstLine,
+  frequencyOf,
   listed,
   perMinute,
   toSearch,
@@ -91,6 +92,7 @@ function symptom({ fault, toll }: Known): string {
       return text().lacking(work, firstLine(detail?.names[0] ?? ''), share(value), share(usual));
     case 'silence':
     case 'traffic':
+    case 'instance':
       return text().handled(all, short(perMinute(during, fault.counted)), short(perMinute(earlier, fault.baseline)));
     case 'backlog':
       return text().waiting(names, count(value), count(usual));
@@ -98,7 +100,15 @@ function symptom({ fault, toll }: Known): string {
       return text().unreachable(names);
     case 'cpu':
     case 'memory':
+    case 'heap':
       return text().used(names, share(value), share(usual));
+    case 'gc':
+    case 'pool':
+    case 'threads':
+    case 'workers':
+    case 'dead_letters':
+    case 'unsettled':
+      return whatOf(fault);
   }
 }
 
@@ -185,6 +195,11 @@ function detailText({ fault: { detail }, changes = [] }: Known): Maybe {
       return text().missingLines(names);
     case 'sent':
       return text().sent(names, count(detail.value));
+    case 'frequent':
+      return `${names}: ${frequencyOf({ detail })}`;
+    case 'instances':
+    case 'expired_leases':
+    case 'messages':
     case 'status':
     case 'wait':
     case 'metric':
@@ -233,7 +248,7 @@ function why(known: Known): Fact {
     summary,
     links: [
       ...(message ? [{ href: toSearch('/logs', message.q, countedOf(message, range)), text: text().viewLogs }] : []),
-      ...(restarts.length > 0 || fault.kind === 'cpu' || fault.kind === 'memory'
+      ...(restarts.length > 0 || ['cpu', 'memory', 'heap', 'gc', 'instance'].includes(fault.kind)
         ? [{ href: toService(fault.service), text: text().itsInstances }]
         : hasBadSpans(fault)
           ? [{ href: toCommon(known), text: text().common }]

@@ -111,7 +111,7 @@ function Event({ name, end, children }: { name: ComponentChildren; end: string; 
 /** The metric that a fault is about. For a share of a limit, that limit is the dotted line. */
 function Readings({ fault: { kind }, readings, drawn }: Pick<Drawn, 'fault' | 'readings' | 'drawn'>) {
   const values = readings.map(([, value]) => value);
-  const [peak, isShare] = [Math.max(...values), kind === 'cpu' || kind === 'memory'];
+  const [peak, isShare] = [Math.max(...values), ['cpu', 'memory', 'heap', 'gc', 'workers'].includes(kind)];
   const y = (value: number) => 29 - (value / Math.max(1, peak)) * 27;
   return (
     <li>

@@ -1,0 +1,70 @@
+//! Recognises the log records in which a gateway reports the trouble of the services behind it.
+//!
+//! They have no trace and name no service, so only their kind and their time relate them to an incident.
+
+use crate::finding::PatternSource;
+use crate::shared::value_text;
+use model::Record;
+use std::collections::BTreeSet;
+
+/// The fields of access logs.
+const STATUS_KEYS: [&str; 4] = ["status", "response_code", "http.response.status_code", "DownstreamStatus"];
+const PATH_KEYS: [&str; 6] = ["path", "url.path", "request_uri", "uri", "request", "RequestPath"];
+/// The statuses with which a proxy says that it got no response, or that the client gave up waiting for one.
+const NO_RESPONSE: [&str; 4] = ["499", "502", "503", "504"];
+/// How nginx, Envoy, HAProxy and Apache speak of a server that they cannot use.
+const UPSTREAM_WORDS: [&str; 8] = [
+    "to upstream",
+    "from upstream",
+    "upstream: \"",
+    "upstream connect error",
+    "no healthy upstream",
+    " is DOWN",
+    "no server available",
+    "to backend",
+];
+
+/// Tells whether these records of one pattern are a gateway's. Where it knows their format, it also returns a short message.
+pub(crate) fn describe(records: &[Record]) -> Option<(PatternSource, Option<String>)> {
+    let newest = records.first()?;
+    let is_status = |status: &str| status.parse().is_ok_and(|code: u16| (400..600).contains(&code));
+    if !field(newest, &STATUS_KEYS).is_some_and(|status| is_status(&status)) || field(newest, &PATH_KEYS).is_none() {
+        let message = newest.message();
+        return UPSTREAM_WORDS
+            .iter()
+            .any(|words| message.contains(words))
+            .then(|| (PatternSource::Upstream, nginx_error(&message)));
+    }
+    let statuses: BTreeSet<Box<str>> = records.iter().filter_map(|record| field(record, &STATUS_KEYS)).collect();
+    let is_unanswered = statuses.iter().any(|status| NO_RESPONSE.contains(&&**status));
+    let paths: Vec<Box<str>> = records.iter().filter_map(|record| field(record, &PATH_KEYS)).collect();
+    let message = format!("status {} for {}", Vec::from_iter(statuses).join(", "), common_path(&paths));
+    Some((if is_unanswered { PatternSource::Upstream } else { PatternSource::Access }, Some(message)))
+}
+
+/// The words of a line of nginx's error log: those between the number of the connection and the details of the request.
+fn nginx_error(line: &str) -> Option<String> {
+    let (before_details, _) = line.split_once(", client: ")?;
+    let (_, from_connection) = before_details.split_once(": *")?;
+    from_connection.split_once(' ').map(|(_, words)| words.to_owned())
+}
+
+/// Returns the first of these fields among the attributes, or in a JSON line.
+fn field(record: &Record, keys: &[&str]) -> Option<Box<str>> {
+    if let Some(value) = keys.iter().find_map(|key| record.attribute(key)) {
+        return value_text(value);
+    }
+    let model::Value::Str(body) = &record.body else { return None };
+    let model::Value::Map(fields) = model::json::whole(body)? else { return None };
+    fields.iter().find(|(key, _)| keys.contains(&&**key)).and_then(|(_, value)| value_text(value))
+}
+
+/// The leading segments that all paths share, with `…` for the rest.
+fn common_path(paths: &[Box<str>]) -> String {
+    let Some(first) = paths.first() else { return "…".to_owned() };
+    if paths.iter().all(|path| path == first) {
+        return first.to_string();
+    }
+    let mut prefixes = first.rmatch_indices('/').map(|(at, _)| &first[..=at]);
+    format!("{}…", prefixes.find(|prefix| paths.iter().all(|path| path.starts_with(prefix))).unwrap_or(""))
+}
