@@ -198,9 +198,10 @@ impl RelatedFinding {
         // metrics and findings of absent work have no traces, so the rules for their kinds come before the comparison
         // of traces.
         match (self.kind(), other.kind()) {
-            // Memory fills long before anything fails.
+            // Memory fills long before anything fails. In a crash loop, only its latest peak is a finding.
             (Some(FaultKind::Memory | FaultKind::Heap), _) => {
-                (is_together || self.finding.since() <= other.finding.since()) && self.starves(other)
+                let is_loop = other.fault().is_some_and(|fault| fault.episodes > 1);
+                (is_together || is_loop || self.finding.since() <= other.finding.since()) && self.starves(other)
             }
             // A target that has not answered for a while does not report new trouble.
             (Some(FaultKind::Down), _)
