@@ -114,7 +114,11 @@ pub(crate) fn build_alert(incident: &TrackedIncident, labels: LabelSet, base_url
     // Log patterns that differ only in their requests have one headline.
     let mut headlines = std::collections::HashSet::new();
     let distinct = incident.findings.iter().filter(|finding| headlines.insert(finding.headline()));
-    let mut lines: Vec<String> = distinct.flat_map(describe).collect();
+    let mut lines: Vec<String> = Vec::new();
+    for finding in distinct {
+        let since = if lines.is_empty() { start_of_cause(finding, incident) } else { finding.since() };
+        lines.extend(describe(finding, since));
+    }
     let cause = incident.findings.first().and_then(Finding::fault);
     let release = cause.and_then(|fault| fault.release.as_ref());
     lines.extend(release.map(|release| format!("version {} was deployed shortly before", release.version)));
@@ -146,9 +150,18 @@ pub(crate) fn build_alert(incident: &TrackedIncident, labels: LabelSet, base_url
     alert
 }
 
+/// When the cause of an incident began. One that shows only in metrics may be seen later than the spans that it has harmed.
+fn start_of_cause(cause: &Finding, incident: &TrackedIncident) -> Timestamp {
+    if has_traces(cause) {
+        return cause.since();
+    }
+    let harm = incident.findings.iter().filter(|finding| has_traces(finding));
+    harm.map(Finding::since).fold(cause.since(), Timestamp::min)
+}
+
 /// The lines of a finding in a description: its headline with its times, and its remarks.
-fn describe(finding: &Finding) -> Vec<String> {
-    let since = whole_second(finding.since());
+fn describe(finding: &Finding, since: Timestamp) -> Vec<String> {
+    let since = whole_second(since);
     let mut line = match finding.until() {
         Some(until) => format!("{}, from {since} to {}", finding.headline(), whole_second(until)),
         None => format!("{}, since {since}", finding.headline()),

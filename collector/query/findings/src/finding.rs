@@ -18,6 +18,9 @@ const CPU_LASTS: Duration = Duration::from_secs(5 * 60);
 const BUSY_LASTS: Duration = Duration::from_secs(90);
 /// Nobody is woken for a median that grows by fewer nanoseconds.
 const NOTICED_NANOS: i64 = 25_000_000;
+/// Nor for fewer slow spans than this, if they are also less than this share.
+const SPORADIC_SPANS: u64 = 20;
+const SPORADIC_SHARE: f64 = 0.02;
 /// A finding is seen at most this long after its cause began: in busy work, and at the latest, as in rare work and in metrics.
 const SEEN_AFTER_MIN: Duration = Duration::from_secs(15);
 const SEEN_AFTER_MAX: Duration = Duration::from_secs(150);
@@ -277,7 +280,7 @@ impl Finding {
             // Any deployment or feature flag changes what requests do.
             FaultKind::Missing => Severity::Info,
             FaultKind::Cpu if value < FULL_SHARE || lasts < CPU_LASTS => Severity::Info,
-            FaultKind::Delay if is_unnoticed(fault) => Severity::Info,
+            FaultKind::Delay if is_unnoticed(fault) || is_sporadic(fault) => Severity::Info,
             FaultKind::Heap | FaultKind::Gc | FaultKind::Pool | FaultKind::Workers if lasts < BUSY_LASTS => {
                 Severity::Info
             }
@@ -348,6 +351,12 @@ fn is_unnoticed(fault: &Fault) -> bool {
         && fault.detail.is_none()
         && fault.slow_nanos.is_some_and(|slow| slow < 2 * NOTICED_NANOS)
         && medians.is_some_and(|(now, before)| now - before < NOTICED_NANOS)
+}
+
+/// Whether only a handful of many spans were slow, as after a few unrelated stalls of a machine.
+fn is_sporadic(fault: &Fault) -> bool {
+    let slow = fault.during.affected;
+    slow < SPORADIC_SPANS && (slow as f64) < SPORADIC_SHARE * fault.during.stats.requests as f64
 }
 
 /// Returns the length of a range in seconds, at least 1 so that it can be a divisor.

@@ -236,10 +236,11 @@ impl Readings {
                 continue;
             }
             // A JVM with an agent and a scraped endpoint has two names. Its spans have only one.
-            let is_traced =
-                |name: &Box<str>| evidence.sample.instances.values().any(|instance| instance.names.contains(name));
-            if let Some(detail) = fault.detail.as_mut().filter(|detail| detail.names.iter().any(is_traced)) {
-                detail.names.retain(is_traced);
+            let traced: Vec<_> = evidence.sample.instances.values().flat_map(|instance| &instance.names).collect();
+            if let Some(detail) = &mut fault.detail
+                && detail.names.iter().any(|name| traced.contains(&name))
+            {
+                detail.names.retain(|name| traced.contains(&name));
             }
             // Attach the service's requests, so that the finding has span statistics for its time.
             let requests = evidence.time_series.requests_query(&fault.service);

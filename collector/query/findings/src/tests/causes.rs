@@ -107,6 +107,19 @@ fn memory_that_fills_its_limit_is_found_and_a_full_cache_is_not() {
 }
 
 #[test]
+fn a_handful_of_slow_requests_among_many_wakes_nobody() {
+    let scene = Scene::new(ENDS, |second| vec![request("cart", "GET /", if second >= BEGINS { 900 } else { 10 })]);
+    let mut fault = scene.detect().faults.remove(0);
+    let cases =
+        [(4, 671, crate::Severity::Info), (4, 40, crate::Severity::Warning), (90, 9_000, crate::Severity::Warning)];
+    for (slow, all, severity) in cases {
+        fault.during.affected = slow;
+        fault.during.stats.requests = all;
+        assert_eq!(crate::Finding::Fault(Box::new(fault.clone())).severity(), severity, "{slow} of {all}");
+    }
+}
+
+#[test]
 fn a_span_that_waits_for_its_sibling_is_not_the_origin() {
     let scene = Scene::new(ENDS, |second| {
         let took = if second >= BEGINS { 900 } else { 10 };
