@@ -47,6 +47,8 @@ const IDLE: Duration = Duration::from_secs(360);
 /// The system counts processor time in steps of 10 ms, so a round repeats a query that takes less than this.
 const SHORT: Duration = Duration::from_millis(500);
 const SHORT_REPEATS: u32 = 4;
+/// The ranges of findings differ by this many nanoseconds. Ranges within a millisecond would share one result.
+const FINDINGS_STEP_NANOS: u64 = 2_000_000;
 
 /// The web UI's queries, each with its parameters besides the range.
 const QUERIES: [(&str, &str); 6] = [
@@ -188,12 +190,13 @@ impl Build {
     /// Returns the mean processor time of the repeats, and the last response.
     fn ask(&mut self, query: usize, hour: TimeRange, repeats: u32) -> io::Result<(Duration, Value)> {
         let (name, path) = QUERIES[query];
+        let step_nanos = if path.starts_with("/api/v1/findings") { FINDINGS_STEP_NANOS } else { 1 };
         let mut client = QueryClient::connect(self.process.web)?;
         let before = process_cpu(self.process.id())?;
         let mut response = Value::Null;
         for _ in 0..repeats {
             // No two queries are the same. Nothing is newer than the hour.
-            let end = hour.end.saturating_sub(Duration::from_nanos(self.calls));
+            let end = hour.end.saturating_sub(Duration::from_nanos(self.calls * step_nanos));
             self.calls += 1;
             response =
                 client.ask(name, &format!("{path}&start={}&end={}", format_time(hour.start), format_time(end)))?.1;
