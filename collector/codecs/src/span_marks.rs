@@ -82,6 +82,7 @@ struct Call<'a> {
     end: u64,
     facts: Facts<'a>,
     is_model_call: bool,
+    is_failed: bool,
     uncounted: Option<&'static str>,
 }
 
@@ -145,6 +146,7 @@ fn evaluate(batch: &DecodedRecords) -> (MarkedRows, MarkedRows) {
                 end,
                 facts,
                 is_model_call: models.as_ref().is_some_and(|models| models.read(row).is_some()),
+                is_failed,
                 uncounted,
             });
         }

@@ -5,7 +5,7 @@
 //! Start at [`ModelCallReader::read`].
 
 use crate::decoded_records::AttributeRows;
-use crate::peer::{MODEL_PROVIDER, PEER_KEYS};
+use crate::peer::{MODEL_PROVIDER, PEER_KEYS, canonical_provider};
 use crate::value::ValueKind;
 
 /// The attribute of a model call that was sent as an `internal` span. It is stored as a `client` span, like any other call.
@@ -18,10 +18,16 @@ pub const TOKEN_TYPES: [&str; 4] = ["input", "output", "cache_read", "cache_writ
 const TOKEN_KEYS: [&[&str]; TOKEN_TYPES.len()] = [
     &["gen_ai.usage.input_tokens", "gen_ai.usage.prompt_tokens", "llm.token_count.prompt"],
     &["gen_ai.usage.output_tokens", "gen_ai.usage.completion_tokens", "llm.token_count.completion"],
-    &["gen_ai.usage.cache_read.input_tokens", "llm.token_count.prompt_details.cache_read"],
+    &[
+        "gen_ai.usage.cache_read.input_tokens",
+        "gen_ai.usage.cache_read_input_tokens",
+        "llm.token_count.prompt_details.cache_read",
+    ],
     &[
         "gen_ai.usage.cache_write.input_tokens",
         "gen_ai.usage.cache_creation.input_tokens",
+        "gen_ai.usage.cache_write_input_tokens",
+        "gen_ai.usage.cache_creation_input_tokens",
         "llm.token_count.prompt_details.cache_write",
     ],
 ];
@@ -86,7 +92,7 @@ impl<'a> ModelCallReader<'a> {
                 None => {}
             }
         }
-        let provider = providers.into_iter().find(|name| !name.is_empty())?;
+        let provider = canonical_provider(providers.into_iter().find(|name| !name.is_empty())?);
         let model = models.into_iter().find(|name| !name.is_empty()).unwrap_or("");
         let is_call = match operation {
             Some(operation) => MODEL_OPERATIONS.iter().any(|known| known.eq_ignore_ascii_case(operation)),

@@ -65,7 +65,23 @@ const PARTICULAR: [usize; 4] = [10, 11, 12, RPC_SERVICE];
 /// Databases that are used as caches.
 const CACHES: [&str; 4] = ["redis", "valkey", "memcached", "keydb"];
 
+/// Providers of language models whose names some instrumentations capitalise.
+const PROVIDERS: [&str; 8] = ["openai", "anthropic", "cohere", "deepseek", "groq", "mistralai", "ollama", "perplexity"];
+/// Vercel's AI SDK appends the API to the name of a provider.
+const PROVIDER_APIS: [&str; 5] = [".chat", ".completion", ".responses", ".messages", ".embedding"];
+
+/// The name of a model provider as OpenTelemetry spells it.
+pub(crate) fn canonical_provider(name: &str) -> &str {
+    let name = PROVIDER_APIS.iter().find_map(|api| name.strip_suffix(api)).unwrap_or(name);
+    PROVIDERS.into_iter().find(|known| known.eq_ignore_ascii_case(name)).unwrap_or(name)
+}
+
 impl Peer {
+    /// True for a key that names the provider of a language model.
+    pub fn is_provider_key(key: &str) -> bool {
+        MODEL_PROVIDER.iter().any(|number| PEER_KEYS[*number] == key)
+    }
+
     /// The peer that the values of [`PEER_KEYS`] name. Takes the values that it uses out of `found`.
     pub fn named_by(found: &mut [Option<Box<str>>; PEER_KEYS.len()]) -> Option<Peer> {
         let routing_key = found[ROUTING_KEY].clone().unwrap_or_default();
@@ -84,7 +100,7 @@ impl Peer {
         }
         // Only some instrumentations of a provider send its address, and all must lead to one node.
         if let Some(name) = take_first(found, &MODEL_PROVIDER) {
-            return Some(Peer { kind: PeerKind::External, name });
+            return Some(Peer { kind: PeerKind::External, name: canonical_provider(&name).into() });
         }
         let name = match take_first(found, &SERVER) {
             Some(host) if needs_port(&host) => {

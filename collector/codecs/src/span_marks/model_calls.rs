@@ -6,7 +6,7 @@
 //!
 //! docs/decisions/0062 has the alternatives. Start at [`mark`].
 
-use super::{Call, calling_service, span_key};
+use super::{Call, are_libraries_of_one_process, calling_service, span_key};
 use basics::TextHash;
 use model::{DUPLICATE_CALL, DecodedRecords, ModelCall, ModelCallReader, PeerKind, SpanKind};
 use std::cmp::Reverse;
@@ -62,7 +62,7 @@ pub(super) fn mark(batch: &DecodedRecords, models: &ModelCallReader<'_>, calls: 
     layers
         .sort_unstable_by_key(|layer| (layer.parent_key(), layer.call.start, Reverse(layer.call.end), layer.call.row));
     link_children(&mut layers);
-    link_siblings(&mut layers);
+    link_siblings(batch, &mut layers);
     let mut duplicates = find_duplicates(&layers);
     duplicates.extend(find_early_attempts(batch, &layers));
     for call in calls.iter_mut().filter(|call| duplicates.contains(&call.row)) {
@@ -130,12 +130,12 @@ fn link_children(layers: &mut [Layer<'_>]) {
 /// Links layers to the sibling around them. An instrumentation that does not make its span the current one has no children.
 ///
 /// `layers` are sorted by parent and start.
-fn link_siblings(layers: &mut [Layer<'_>]) {
+fn link_siblings(batch: &DecodedRecords, layers: &mut [Layer<'_>]) {
     let mut running: Vec<(usize, &Layer<'_>)> = Vec::new();
     let mut links = Vec::new();
     for (index, inner) in layers.iter().enumerate() {
         running.retain(|(_, outer)| outer.parent_key() == inner.parent_key() && outer.call.end >= inner.call.start);
-        let around = running.iter().filter(|(_, outer)| encloses_sibling(outer, inner));
+        let around = running.iter().filter(|(_, outer)| encloses_sibling(batch, outer, inner));
         let closest = around.min_by_key(|(_, outer)| outer.call.end).map(|(outer_index, _)| *outer_index);
         if let Some(outer_index) = closest {
             links.push((index, outer_index));
@@ -158,38 +158,67 @@ fn link_siblings(layers: &mut [Layer<'_>]) {
 }
 
 /// Whether another library reports the model call `outer`, or an attempt of it, within its time.
-fn encloses_sibling(outer: &Layer<'_>, inner: &Layer<'_>) -> bool {
+fn encloses_sibling(batch: &DecodedRecords, outer: &Layer<'_>, inner: &Layer<'_>) -> bool {
     let has_same_callee =
         if inner.model.is_some() { inner.provider() == outer.provider() } else { inner.api.is_some() };
     has_same_callee
         && outer.may_share_host(inner)
-        && outer.service == inner.service
-        && outer.call.stream != inner.call.stream
         && inner.call.end <= outer.call.end
+        && are_libraries_of_one_process(batch, outer.call, inner.call)
+}
+
+/// What the layers within a model call show.
+#[derive(Debug, Clone, Copy, Default)]
+struct Contents<'a> {
+    /// The host of a request to a model API.
+    api_host: Option<&'a str>,
+    has_successful_call: bool,
+    has_tokens: bool,
+}
+
+/// The model calls around a layer, the innermost first.
+fn models_around<'l, 'a>(layers: &'l [Layer<'a>], inner: &'l Layer<'a>) -> impl Iterator<Item = &'l Layer<'a>> {
+    let around = std::iter::successors(Some(inner), |layer| layers.get(layer.outer?)).skip(1).take(LAYERS_MAX);
+    around.filter(|outer| outer.model.is_some())
 }
 
 /// Returns the rows of the linked layers that do not count.
 fn find_duplicates(layers: &[Layer<'_>]) -> HashSet<usize, TextHash> {
+    let mut by_row: HashMap<usize, Contents<'_>, TextHash> = HashMap::default();
+    for inner in layers {
+        for outer in models_around(layers, inner) {
+            let contents = by_row.entry(outer.call.row).or_default();
+            contents.api_host = contents.api_host.or(inner.api.and(inner.host));
+            contents.has_successful_call |= inner.model.is_some() && !inner.call.is_failed;
+            contents.has_tokens |= inner.has_tokens();
+        }
+    }
+    let contents = |outer: &Layer<'_>| by_row.get(&outer.call.row).copied().unwrap_or_default();
     let mut rows = HashSet::default();
     for inner in layers {
-        let around = std::iter::successors(Some(inner), |layer| layers.get(layer.outer?)).skip(1).take(LAYERS_MAX);
-        let models_around = around.filter(|outer| outer.model.is_some());
-        if models_around.clone().any(|outer| is_attempt(inner, outer)) {
+        if models_around(layers, inner).any(|outer| is_attempt(inner, outer, contents(outer))) {
             rows.insert(inner.call.row);
         } else if inner.model.is_some() {
-            rows.extend(models_around.map(|outer| outer.call.row));
+            rows.extend(models_around(layers, inner).map(|outer| outer.call.row));
         }
     }
     rows
 }
 
 /// Whether a layer is only a part of the model call around it.
-fn is_attempt(inner: &Layer<'_>, outer: &Layer<'_>) -> bool {
+fn is_attempt(inner: &Layer<'_>, outer: &Layer<'_>, contents: Contents<'_>) -> bool {
     if inner.model.is_none() {
-        return inner.may_share_host(outer);
+        // An SDK may call the application's tools within its span.
+        let is_other_host = inner.host.zip(contents.api_host).is_some_and(|(host, api_host)| host != api_host);
+        return inner.may_share_host(outer) && (inner.api.is_some() || !is_other_host);
     }
-    // The outer layer has retried it, or is the only one that read the response.
-    inner.provider() == outer.provider() && outer.has_tokens() && !inner.has_tokens()
+    // Only the outer layer has read the response. A framework may name itself as the provider.
+    if outer.has_tokens() && !contents.has_tokens {
+        return true;
+    }
+    let is_retried =
+        outer.has_tokens() || (inner.call.is_failed && !outer.call.is_failed && contents.has_successful_call);
+    inner.provider() == outer.provider() && !inner.has_tokens() && is_retried
 }
 
 /// Returns the rows of the attempts whose model call was still running at the export.

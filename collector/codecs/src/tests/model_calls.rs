@@ -71,11 +71,23 @@ fn scope_spans(span: &SentSpan) -> Json {
 
 /// Decodes the spans as one request, and adds up those that count as calls.
 fn count(spans: &[SentSpan]) -> Totals {
-    let request = json!({ "resourceSpans": [{ "scopeSpans": Vec::from_iter(spans.iter().map(scope_spans)) }] });
+    count_pods(&[spans])
+}
+
+/// The same for the spans of several pods of one service, which an agent has joined into one request.
+fn count_pods(pods: &[&[SentSpan]]) -> Totals {
+    let mut resources = Vec::new();
+    for (number, spans) in pods.iter().enumerate() {
+        resources.push(json!({
+            "resource": { "attributes": [{ "key": "k8s.pod.name", "value": text(&format!("pod-{number}")) }] },
+            "scopeSpans": Vec::from_iter(spans.iter().map(scope_spans)),
+        }));
+    }
+    let request = json!({ "resourceSpans": resources });
     let (batch, _) = taken(&transcoded(request.to_string().as_bytes()));
     let models = ModelCallReader::new(&batch.attributes);
     let mut totals = Totals::default();
-    for row in 0..spans.len() {
+    for row in 0..batch.spans.kind.len() {
         let is_uncounted = AddedAttributes(batch.spans.added[row]).has(AddedAttribute::Uncounted);
         if batch.spans.kind[row] == SpanKind::Client.number() && !is_uncounted {
             totals.calls += 1;
@@ -157,4 +169,44 @@ fn the_attempt_of_a_running_stream_is_known_by_the_other_calls_of_its_service() 
     assert_eq!(count(&[earlier, root_span(), http_span(4, ROOT, API_URL)]).calls, 2);
     // Its service may have no instrumentation for models.
     assert_eq!(count(&[http_span(4, 3, API_URL)]).calls, 1);
+}
+
+#[test]
+fn the_calls_of_two_pods_are_two_calls() {
+    let within = SentSpan { start: 12, end: 15, ..model_span(3, 0, 0, 5) };
+    assert_eq!(count_pods(&[&[model_span(2, 0, 0, 10)], &[within]]), Totals { calls: 2, failures: 0, tokens: 15 });
+}
+
+#[test]
+fn libraries_may_spell_a_provider_differently() {
+    for name in ["OpenAI", "openai.chat"] {
+        let mut outer = model_span(2, ROOT, 1, 10);
+        outer.attributes[1].1 = text(name);
+        let inner = SentSpan { library: "sdk", start: 12, end: 15, ..model_span(3, ROOT, 0, 10) };
+        assert_eq!(count(&[outer, inner]), Totals { calls: 1, failures: 0, tokens: 10 }, "{name}");
+    }
+}
+
+fn stream_without_usage(id: u64, parent: u64) -> SentSpan {
+    SentSpan { is_failed: false, ..model_span(id, parent, 0, 0) }
+}
+
+#[test]
+fn a_stream_without_tokens_fails_only_if_no_attempt_succeeds() {
+    let spans = [stream_without_usage(2, ROOT), model_span(3, 2, 0, 0), stream_without_usage(4, 2)];
+    assert_eq!(count(&spans), Totals { calls: 1, failures: 0, tokens: 0 });
+    assert_eq!(count(&spans[..2]), Totals { calls: 1, failures: 1, tokens: 0 });
+}
+
+#[test]
+fn the_tokens_of_a_framework_that_names_itself_as_the_provider_count() {
+    let mut outer = model_span(2, ROOT, 1, 10);
+    outer.attributes[1].1 = text("agents");
+    assert_eq!(count(&[outer, stream_without_usage(3, 2)]), Totals { calls: 1, failures: 0, tokens: 10 });
+}
+
+#[test]
+fn a_tool_that_is_called_within_a_model_call_is_a_call_of_its_own() {
+    let spans = [model_span(2, ROOT, 0, 10), http_span(3, 2, API_URL), http_span(4, 2, "https://pay.test/charge")];
+    assert_eq!(count(&spans).calls, 2);
 }

@@ -13,7 +13,7 @@ use crate::limits::ANSWERING_LOOKBACK;
 use crate::traffic::{CountScope, Counts, Selection, count};
 use basics::Timestamp;
 use executor::{CutShort, QueryError, QueryGuard, Work};
-use model::{Filter, PeerKind, ProxyRefusal, ProxyRole, ServiceNames, TimeRange};
+use model::{Filter, PEER_KEYS, Peer, PeerKind, ProxyRefusal, ProxyRole, ServiceNames, TimeRange};
 use record_store::Snapshot;
 use record_store::traffic::{AdjustedCount, Durations, Relation, SpanClass, Total, Weight, WeightedDurations};
 use std::collections::{BTreeMap, BTreeSet};
@@ -161,6 +161,11 @@ fn is_down(kind: &NodeKind, tally: &Tally) -> bool {
     *kind == NodeKind::External && stats.errors * 2 > stats.requests
 }
 
+/// The name of a model provider is no address: its SDK also calls self-hosted servers.
+fn is_named_by_provider(call: &SpanClass) -> bool {
+    PEER_KEYS.into_iter().any(|key| Peer::is_provider_key(key) && call.attribute(key).is_some())
+}
+
 type NodeKey = (NodeKind, Box<str>);
 
 /// The service that answers at each address; `None` where several do, as behind a gateway.
@@ -175,6 +180,7 @@ impl ServicesByAddress {
             let result = &counts.classes()[link.child];
             if let Some((NodeKind::External, address)) = call_target(names, call)
                 && call.kind.is_call()
+                && !is_named_by_provider(call)
             {
                 let service = names.label(&result.service);
                 self.0.entry(address).or_insert_with(|| Some(service.clone())).take_if(|known| *known != service);

@@ -156,7 +156,8 @@ function serverOf(name: string): string {
   const unnamed = either(having('url.full', name), having('http.url', name), condition('rpc.service', name));
   const ways = either(
     ...equal(SERVER, name),
-    ...equal(MODEL_PROVIDER, name),
+    // Some instrumentations write `OpenAI` or `openai.chat`.
+    ...MODEL_PROVIDER.map((field) => having(field, name)),
     port && `(${either(...equal(SERVER, host))} ${either(...equal(['server.port', 'net.peer.port'], port))})`,
     having('upstream_cluster', name),
     `(${unnamed} NOT ${either(...SERVER.map((field) => `${field}:*`))})`,
