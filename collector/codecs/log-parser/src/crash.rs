@@ -58,9 +58,9 @@ pub fn find(text: &str) -> Option<Crash<'_>> {
             return Some(Crash { start, kind, message: message_or_below(message, line, rest) });
         }
         if is_goroutine(line)
-            && let Some(message) = recovered_panic(text)
+            && let Some(crash) = recovered_panic(text, start)
         {
-            return Some(Crash { start: 0, kind: "panic", message });
+            return Some(crash);
         }
         if is_frame(line) && start > 0 {
             let crash = named.unwrap_or(Crash { start: 0, kind: "", message: "" });
@@ -105,15 +105,19 @@ pub fn is_goroutine(line: &str) -> bool {
     line.starts_with("goroutine ") && line.ends_with("]:")
 }
 
-/// The message of a panic that a handler of Go has logged with its stack trace. `None` for a mere dump of goroutines.
-fn recovered_panic(text: &str) -> Option<&str> {
-    if !text.contains("\npanic(") {
+/// Reads a panic that a handler of Go has logged with its stack trace. `None` for a mere dump of goroutines.
+fn recovered_panic(text: &str, stack_start: usize) -> Option<Crash<'_>> {
+    let (header, stack) = text.split_at_checked(stack_start)?;
+    if !stack.contains("\npanic(") {
         return None;
     }
-    let first = text.lines().next()?;
+    // An agent may have joined it to the line before.
+    let before = header.rsplit_once("panic").map_or("", |(before, _)| before);
+    let start = before.rfind('\n').map_or(0, |end| end + 1);
+    let first = text.get(start..)?.lines().next()?;
     // net/http writes `http: panic serving 10.0.0.7:51234: MESSAGE`.
     let labelled = first.split_once("panic").and_then(|(_, rest)| rest.split_once(": "));
-    Some(labelled.map_or(first, |(_, message)| message))
+    Some(Crash { start, kind: "panic", message: labelled.map_or(first, |(_, message)| message) })
 }
 
 /// True for `/srv/shop.js:12`, which Node.js prints above the line that threw.

@@ -567,16 +567,18 @@ fn a_crash_is_an_error_with_its_exception() {
     }
 }
 
+/// Sends a body between two others, and separates its joined lines.
+fn separated(body: &str) -> DecodedRecords {
+    let sent = request(vec![line("first"), LogRecord { severity_text: "INFO".into(), ..line(body) }, line("last")]);
+    let sent = sent.encode_to_vec();
+    let is_joined = validate(&sent, &wide_limits(), RECEIVED).unwrap().has_joined_lines;
+    let bytes = joined::separate(&sent).unwrap();
+    assert_eq!(is_joined, bytes != sent);
+    filled(&ExportLogsServiceRequest::decode(&bytes[..]).unwrap())
+}
+
 #[test]
 fn a_crash_that_an_agent_joined_to_an_info_line_is_separated() {
-    let separated = |body: &str| {
-        let sent = request(vec![line("first"), LogRecord { severity_text: "INFO".into(), ..line(body) }, line("last")]);
-        let sent = sent.encode_to_vec();
-        let is_joined = validate(&sent, &wide_limits(), RECEIVED).unwrap().has_joined_lines;
-        let bytes = joined::separate(&sent).unwrap();
-        assert_eq!(is_joined, bytes != sent);
-        filled(&ExportLogsServiceRequest::decode(&bytes[..]).unwrap())
-    };
     for (crash, kind, _) in CRASHES {
         for info in [r#"{"level":"info","msg":"served","order":7}"#, "07:59:00 INFO served"] {
             let batch = separated(&format!("{info}\n{crash}"));
@@ -601,6 +603,8 @@ fn a_panic_that_a_handler_of_go_recovered_is_an_exception() {
     ] {
         let body = format!("{header}: runtime error: no card\n{dump}\n{frames}");
         check(&body, &format!("error type=panic message=runtime error: no card stacktrace={body}"));
+        let joined = separated(&format!("07:59:00 INFO served\n{body}"));
+        assert!(shown(&joined, 2).contains("type=panic message=runtime error: no card"), "{joined:?}");
     }
     check(&format!("still running\n{dump}"), "");
 }

@@ -109,7 +109,9 @@ pub(super) enum Origin {
 impl Origin {
     pub(super) fn new(function: &str, file: &str, packages: &[Box<str>]) -> Origin {
         let mut rests = packages.iter().filter_map(|package| function.strip_prefix(&**package));
-        if rests.any(|rest| rest.starts_with(['.', '/', ':'])) {
+        // Go prints the package `main` without its module.
+        let is_go_main = !packages.is_empty() && function.starts_with("main.") && file.ends_with(".go");
+        if is_go_main || rests.any(|rest| rest.starts_with(['.', '/', ':'])) {
             Origin::Named
         } else if is_library(function, file) {
             Origin::Library
@@ -167,6 +169,8 @@ fn innermost_first(stack: &str) -> impl Iterator<Item = StackLine<'_>> {
             is_suppressed = false;
         }
         is_suppressed |= trimmed.starts_with("Suppressed: ");
+        // Reactor, which Spring WebFlux runs on, moves the frames of an exception into a suppressed one.
+        is_suppressed &= !matches!(trimmed, "Original Stack Trace:" | "Stack trace:");
         if is_suppressed {
             continue;
         }

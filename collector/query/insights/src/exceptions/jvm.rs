@@ -37,19 +37,28 @@ pub struct Cause<'a> {
 }
 
 /// Returns the innermost cause in a stack trace of the JVM; `None` if the exception wraps no other.
+///
+/// A cause without a message, such as a `ClosedChannelException`, gets that of its nearest wrapper.
 pub fn root_cause(stack: &str) -> Option<Cause<'_>> {
-    causes(stack).next_back()
+    let root = causes(stack).next_back()?;
+    if !root.message.is_empty() {
+        return Some(root);
+    }
+    let outermost = stack.lines().next().and_then(parse_headline);
+    let mut messages = causes(stack).rev().chain(outermost).map(|wrapper| wrapper.message);
+    // A wrapper without words of its own only names what it wraps.
+    let message = messages.find(|message| !message.is_empty() && !message.ends_with(root.kind));
+    Some(Cause { message: message.unwrap_or(""), ..root })
 }
 
 /// Returns the causes in a stack trace, the outermost first.
 pub(super) fn causes(stack: &str) -> impl DoubleEndedIterator<Item = Cause<'_>> {
-    stack.lines().filter_map(parse_cause)
+    stack.lines().filter_map(|line| parse_headline(line.strip_prefix(CAUSED_BY)?))
 }
 
-/// Reads `Caused by: java.io.IOException: disk full`.
-fn parse_cause(line: &str) -> Option<Cause<'_>> {
-    let rest = line.strip_prefix(CAUSED_BY)?;
-    let (kind, message) = rest.split_once(':').unwrap_or((rest, ""));
+/// Reads `java.io.IOException: disk full`.
+fn parse_headline(line: &str) -> Option<Cause<'_>> {
+    let (kind, message) = line.split_once(':').unwrap_or((line, ""));
     let is_name = kind.chars().all(|character| character.is_alphanumeric() || matches!(character, '.' | '$' | '_'));
     (is_name && kind.contains('.')).then_some(Cause { kind, message: message.trim() })
 }

@@ -60,3 +60,25 @@ proptest! {
         innermost(&stack, &[]);
     }
 }
+
+#[test]
+fn the_frames_that_reactor_has_moved_are_read() {
+    let stack = "a.Missing\n\tat java.base/java.util.Optional.get(Optional.java:3)\n\
+                 \tSuppressed: reactor.core.publisher.FluxOnAssembly$OnAssemblyException: \n\
+                 Original Stack Trace:\n\t\tat java.base/java.util.Optional.get(Optional.java:3)\n\t\tat shop.Cart.pay(Cart.java:7)";
+    check(stack, "shop.Cart.pay Cart.java:7");
+}
+
+#[test]
+fn the_main_package_of_go_belongs_to_a_named_module() {
+    let stack = "main.pay()\n\t/app/main.go:4 +0x1d\nexample.com/shop/web.Recover()\n\t/app/web/recover.go:9 +0xbe";
+    assert_eq!(innermost(stack, &["example.com/shop".into()]).unwrap().function, "main.pay");
+}
+
+#[test]
+fn a_root_cause_without_a_message_has_that_of_its_nearest_wrapper() {
+    let stack = "a.Outer: outer\nCaused by: a.Middle: middle\nCaused by: a.Root";
+    assert_eq!(jvm::root_cause(stack), Some(jvm::Cause { kind: "a.Root", message: "middle" }));
+    assert_eq!(jvm::root_cause(&stack.replace(": middle", ": a.Root")).unwrap().message, "outer");
+    assert_eq!(jvm::root_cause("a.Outer: a.Root\nCaused by: a.Root").unwrap().message, "");
+}
