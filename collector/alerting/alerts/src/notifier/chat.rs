@@ -63,7 +63,7 @@ impl ChatBody {
     /// # Errors
     /// A template that fails, or whose result is not the JSON that it should be.
     pub(super) fn render(&self, alerts: &[Alert], external_url: &str) -> Result<String, String> {
-        let mut alerts = alerts.to_vec();
+        let mut alerts = without_superseded(alerts);
         alerts.sort_by_key(|alert| {
             std::cmp::Reverse(if let AlertState::Resolved { at_ms } = alert.state {
                 Some(at_ms)
@@ -71,6 +71,10 @@ impl ChatBody {
                 alert.fired_ms
             })
         });
+        // An escalation has the start of its incident, so it may be the news however old it looks.
+        if let Some((_, older)) = alerts.split_first_mut() {
+            older.sort_by_key(|alert| escalation(alert) == 0);
+        }
         let (template, is_json) = match self {
             ChatBody::Ready { format, chat_id } => return Ok(format.body(&alerts, external_url, chat_id).to_string()),
             ChatBody::Template { template, content_type } => (template, content_type.contains("json")),
@@ -89,6 +93,24 @@ impl ChatBody {
             Some(Ok(_)) | None => Ok(body),
         }
     }
+}
+
+/// Keeps one alert of each incident: its latest escalation. The earlier ones have the same text.
+fn without_superseded(alerts: &[Alert]) -> Vec<Alert> {
+    let escalated: Vec<&Alert> = alerts.iter().filter(|alert| escalation(alert) > 0).collect();
+    let latest = alerts.iter().filter(|alert| !escalated.iter().any(|later| supersedes(later, alert)));
+    latest.cloned().collect()
+}
+
+fn supersedes(later: &Alert, alert: &Alert) -> bool {
+    later.labels.get("incident") == alert.labels.get("incident")
+        && later.fired_ms == alert.fired_ms
+        && escalation(later) > escalation(alert)
+}
+
+/// How often the alert's incident was sent before; 0 for the alert of a rule.
+fn escalation(alert: &Alert) -> u32 {
+    if alert.labels.get("incident").is_empty() { 0 } else { alert.labels.get("escalation").parse().unwrap_or(0) }
 }
 
 #[cfg(test)]

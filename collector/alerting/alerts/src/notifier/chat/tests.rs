@@ -149,3 +149,16 @@ fn an_alert_without_a_summary_shows_its_value_rounded() {
         assert!(body.contains(&format!("`value {shown}`")), "{body}");
     }
 }
+
+#[test]
+fn an_incident_that_was_sent_again_is_listed_once_and_early() {
+    let mut alerts = Vec::new();
+    for (id, escalation, opened) in [("a", "0", 1), ("a", "2", 1), ("a", "1", 1), ("b", "0", 2), ("c", "0", 3)] {
+        let mut incident = alert(id);
+        incident.labels = LabelSet::new(vec![("escalation".into(), escalation.into()), ("incident".into(), id.into())]);
+        incident.fired_ms = Some(opened);
+        alerts.push(incident);
+    }
+    let body = templated(r#""{{ range .Alerts }}{{ .Labels.incident }}{{ .Labels.escalation }}{{ end }}""#);
+    assert_eq!(body.render(&alerts, URL).unwrap(), r#""c0a2b0""#);
+}
