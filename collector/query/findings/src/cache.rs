@@ -6,32 +6,38 @@
 //! Always true:
 //! - a result is the same with and without the cache;
 //! - a snapshot with deleted, damaged or missing records, or with records in a database, does not use it;
-//! - its memory is reserved. When that is used up, nothing is added until unused entries expire. Each search reads in the same
-//!   order, so evicting the least recently used entry would always evict the one that is needed next.
+//! - its memory is reserved. When that is used up, the least recently used entries are evicted, but never those of the running
+//!   search: each search reads in the same order, so it would always evict what the next one needs first.
 //!
 //! Start at [`pieces`].
 
 use basics::{MemoryBudget, Reservation, TenantId, Timestamp};
+use engine::Batch;
 use model::{Environment, Record, Signal, TimeRange, Value};
 use parking_lot::Mutex;
 use record_store::Snapshot;
 use std::any::{Any, TypeId};
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Batches are read together until they have this many records, since each read has a fixed cost.
-const PIECE_RECORDS: usize = 2_000;
-/// An entry is evicted when it has not been used for this long.
-const UNUSED_MAX: Duration = Duration::from_secs(2 * 60);
+/// Batches are read together in runs of at least this many records: long ones first, since each piece has a fixed cost, and then short
+/// ones, since the rest is read by every search.
+const RUN_RECORDS: [usize; 2] = [64_000, 4_000];
+/// More parts than this are read together.
+const PARTS_MAX: usize = 64;
+/// An entry is evicted when it has not been used for this long. After a costly search, the watcher rests for minutes.
+const UNUSED_MAX: Duration = Duration::from_secs(10 * 60);
 /// The memory of an entry apart from its key and its value.
 const ENTRY_BYTES: u64 = 256;
 
 /// What searches for findings have read, for all tenants.
 pub struct FindingsCache {
     memory: MemoryBudget,
-    entries: Mutex<HashMap<(TenantId, TypeId, Key), Entry>>,
+    entries: Mutex<Entries>,
 }
+
+type Entries = HashMap<(TenantId, TypeId, Key), Entry>;
 
 /// The entries of one tenant.
 #[derive(Clone, Copy)]
@@ -44,7 +50,7 @@ pub struct TenantCache<'a> {
 struct Entry {
     value: Arc<dyn Any + Send + Sync>,
     used: Timestamp,
-    _memory: Reservation,
+    memory: Reservation,
 }
 
 /// Names what was read.
@@ -54,7 +60,7 @@ pub(crate) struct Key {
     pub(crate) is_of_result: bool,
     pub(crate) query: String,
     pub(crate) environment: Option<Environment>,
-    /// The time, and for each part or batch its sequences and its number of records.
+    /// The time, and the sequences and the number of records of each part and of all batches together.
     pub(crate) extent: Vec<u64>,
 }
 
@@ -94,12 +100,40 @@ impl TenantCache<'_> {
         let FindingsCache { memory, entries } = self.cache;
         // Results are small and save the most, so reads leave an eighth for them.
         let spare = if key.is_of_result { 0 } else { memory.limit_bytes() / 8 };
-        if memory.free_bytes() >= bytes + spare
-            && let Some(reservation) = memory.try_reserve(bytes)
-        {
-            let entry = Entry { value, used: self.now, _memory: reservation };
-            entries.lock().insert((self.tenant, TypeId::of::<T>(), key), entry);
+        let mut entries = entries.lock();
+        let lacking = (memory.used_bytes() + bytes + spare).saturating_sub(memory.limit_bytes());
+        if lacking > 0 {
+            evict(&mut entries, lacking, self.now);
         }
+        if memory.free_bytes() >= bytes + spare
+            && let Some(memory) = memory.try_reserve(bytes)
+        {
+            entries.insert((self.tenant, TypeId::of::<T>(), key), Entry { value, used: self.now, memory });
+        }
+    }
+}
+
+/// Evicts the least recently used entries that take `bytes` together. Evicts none if those from before `now` take less.
+fn evict(entries: &mut Entries, bytes: u64, now: Timestamp) {
+    let mut bytes_by_use: BTreeMap<Timestamp, u64> = BTreeMap::new();
+    for entry in entries.values().filter(|entry| entry.used < now) {
+        *bytes_by_use.entry(entry.used).or_default() += entry.memory.bytes();
+    }
+    let mut lacking = bytes;
+    for (used, held) in bytes_by_use {
+        if held < lacking {
+            lacking -= held;
+            continue;
+        }
+        // These may be the entries of the previous search, so no more of them are evicted than necessary.
+        entries.retain(|_, entry| {
+            if entry.used == used && lacking > 0 {
+                lacking = lacking.saturating_sub(entry.memory.bytes());
+                return false;
+            }
+            entry.used >= used
+        });
+        return;
     }
 }
 
@@ -110,7 +144,7 @@ impl Piece {
     }
 
     /// All records of a snapshot in a range.
-    pub(crate) fn whole(snapshot: &Snapshot, range: TimeRange) -> Piece {
+    fn whole(snapshot: &Snapshot, range: TimeRange) -> Piece {
         if !is_cacheable(snapshot) {
             return Piece::uncached(snapshot, range);
         }
@@ -122,8 +156,12 @@ impl Piece {
         for part in snapshot.parts().iter().filter(|part| !part.time_range().intersect(range).is_empty()) {
             extent.extend([part.sequence_range().start, part.sequence_range().end, part.entry().records]);
         }
-        for batch in snapshot.batches().iter().filter(|batch| !batch.time_range().intersect(range).is_empty()) {
-            extent.extend([batch.sequence_range().start, batch.sequence_range().end, batch.len() as u64]);
+        // Batches are in the order of their sequences, so the first and the last one name those between them too.
+        let mut batches = snapshot.batches().iter().filter(|batch| !batch.time_range().intersect(range).is_empty());
+        let records: usize = batches.clone().map(|batch| batch.len()).sum();
+        if let Some(first) = batches.next() {
+            let last = batches.next_back().unwrap_or(first);
+            extent.extend([first.sequence_range().start, last.sequence_range().end, records as u64]);
         }
         Piece { snapshot: snapshot.clone(), range, extent: Some(extent) }
     }
@@ -145,25 +183,49 @@ pub(crate) fn pieces(snapshot: &Snapshot, range: TimeRange) -> Vec<Piece> {
         return vec![Piece::uncached(snapshot, range)];
     }
     let parts = snapshot.parts().iter().filter(|part| !part.time_range().intersect(range).is_empty());
-    let mut complete: Vec<Snapshot> =
-        parts.map(|part| snapshot.restricted_to(&[], std::slice::from_ref(part))).collect();
-    let batches = snapshot.batches();
-    let mut from = 0;
-    let mut records = 0;
-    for (index, batch) in batches.iter().enumerate() {
-        records += batch.len();
-        if records >= PIECE_RECORDS {
-            complete.push(snapshot.restricted_to(&batches[from..=index], &[]));
-            from = index + 1;
-            records = 0;
+    let parts: Vec<_> = parts.cloned().collect();
+    let together = if parts.len() > PARTS_MAX { parts.len() } else { 1 };
+    let mut complete: Vec<Snapshot> = parts.chunks(together).map(|parts| snapshot.restricted_to(&[], parts)).collect();
+    let mut rest = snapshot.batches();
+    for records in RUN_RECORDS {
+        while let Some((run, later)) = run_length(rest, records).map(|length| rest.split_at(length)) {
+            if run.iter().any(|batch| !batch.time_range().intersect(range).is_empty()) {
+                complete.push(snapshot.restricted_to(run, &[]));
+            }
+            rest = later;
         }
     }
     let mut all: Vec<Piece> =
         complete.iter().map(|piece| Piece::whole(piece, piece.times().intersect(range))).collect();
-    let growing = snapshot.restricted_to(&batches[from..], &[]);
+    let growing = snapshot.restricted_to(rest, &[]);
     all.push(Piece::uncached(&growing, growing.times().intersect(range)));
     all.retain(|piece| !piece.range.is_empty());
     all
+}
+
+/// How many of the first batches it takes to have this many records; `None` if all have fewer.
+fn run_length(batches: &[Arc<Batch>], records: usize) -> Option<usize> {
+    let mut total = 0;
+    for (index, batch) in batches.iter().enumerate() {
+        total += batch.len();
+        if total >= records {
+            return Some(index + 1);
+        }
+    }
+    None
+}
+
+/// Rounds an estimated length up, by at most a quarter. The estimate changes with every record, and so would the range that is read.
+pub(crate) fn stable_length(length: Duration) -> Duration {
+    let Ok(millis) = u64::try_from(length.as_nanos().div_ceil(1_000_000)) else { return length };
+    let step = 1 << millis.checked_ilog2().unwrap_or(0).saturating_sub(2);
+    millis.checked_next_multiple_of(step).map_or(length, Duration::from_millis)
+}
+
+/// Rounds the start of a moving range down to a multiple of `step`, so that the piece that it cuts through is seldom read again.
+pub(crate) fn stable_start(start: Timestamp, step: Duration) -> Timestamp {
+    let step = i64::try_from(step.as_nanos()).unwrap_or(1).max(1);
+    Timestamp(start.0.saturating_sub(start.0.rem_euclid(step)))
 }
 
 /// Whether the parts and batches of a snapshot say all about its records.

@@ -6,7 +6,7 @@
 
 use insights::query_text::{equals, phrase};
 use insights::{root_cause, short_type};
-use model::{AddedAttribute, Record, Value};
+use model::{AddedAttribute, Record, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The attribute that classifies a failure without an exception event.
@@ -14,6 +14,8 @@ pub(crate) const ERROR_TYPE_KEY: &str = "error.type";
 /// The status message of the queue-bridge's span for a message that its consumer never settled.
 pub(crate) const LEASE_EXPIRED: &str = "its lease ended before it was settled";
 
+/// Precedes the type of an exception in the text form of an event.
+const TYPE_MEMBER: &str = r#""exception.type":""#;
 const EVENT_TYPE_FIELD: &str = "events.attributes.exception.type";
 const EVENT_STACK_FIELD: &str = "events.attributes.exception.stacktrace";
 /// Most causes that a query names, since its length is limited.
@@ -37,6 +39,8 @@ pub(crate) enum Cause {
     Wrapped(Box<str>),
     /// Its [`ERROR_TYPE_KEY`].
     ErrorType(Box<str>),
+    /// The cause of a failed step within it. No search can select the span by that.
+    InStep(Box<Cause>),
     /// The status that a call got.
     Status { field: &'static str, code: u16 },
     /// A consumer of the queue-bridge kept a message beyond its lease.
@@ -46,10 +50,18 @@ pub(crate) enum Cause {
 impl Cause {
     /// Reads the last exception in the text form of a list of events.
     pub(crate) fn from_events(events: &str) -> Option<Cause> {
-        let (_, rest) = events.rsplit_once(r#""exception.type":""#)?;
+        let mut event = events;
+        if events.matches(TYPE_MEMBER).nth(1).is_some() {
+            json::elements(events, &mut |element| {
+                if element.contains(TYPE_MEMBER) {
+                    event = element;
+                }
+            });
+        }
+        let (_, rest) = event.split_once(TYPE_MEMBER)?;
         let name = rest.split('"').next().filter(|name| (1..=TYPE_BYTES_MAX).contains(&name.len()))?;
         // The causes of a suppressed exception are indented, so they do not match.
-        let root = events.split(r"\nCaused by: ").skip(1).last().and_then(leading_class);
+        let root = event.split(r"\nCaused by: ").skip(1).last().and_then(leading_class);
         Some(match root {
             Some(root) if root != name => Cause::Wrapped(root.into()),
             // PHP's namespaces are the only escapes in real names.
@@ -67,6 +79,7 @@ impl Cause {
     pub(crate) fn exception(&self) -> Option<&str> {
         match self {
             Cause::Exception(name) | Cause::Wrapped(name) | Cause::ErrorType(name) => Some(name),
+            Cause::InStep(inner) => inner.exception(),
             Cause::Unknown | Cause::Status { .. } | Cause::LeaseExpired => None,
         }
     }
@@ -74,16 +87,19 @@ impl Cause {
     /// Identifies it, however a span reports it.
     pub(crate) fn key(&self) -> Box<str> {
         match self {
-            Cause::Exception(name) | Cause::Wrapped(name) | Cause::ErrorType(name) => name.clone(),
+            // The JVM writes `Outer$Inner` where its agent writes `Outer.Inner`.
+            Cause::Exception(name) | Cause::Wrapped(name) | Cause::ErrorType(name) => name.replace('$', ".").into(),
+            Cause::InStep(inner) => inner.key(),
             Cause::Unknown => "".into(),
             Cause::Status { code, .. } => code.to_string().into(),
             Cause::LeaseExpired => LEASE_EXPIRED.into(),
         }
     }
 
-    fn condition(&self) -> Option<String> {
+    /// The search condition for the spans that have it.
+    pub(crate) fn condition(&self) -> Option<String> {
         match self {
-            Cause::Unknown => None,
+            Cause::Unknown | Cause::InStep(_) => None,
             Cause::Exception(name) => Some(equals(EVENT_TYPE_FIELD, name)),
             Cause::Wrapped(name) => Some(phrase(EVENT_STACK_FIELD, &format!("Caused by: {name}"))),
             Cause::ErrorType(name) => Some(equals(ERROR_TYPE_KEY, name)),
@@ -95,11 +111,12 @@ impl Cause {
 
 /// Writes the search condition that tells failures with `causes` from those with `others`. It is empty if there is none.
 pub(crate) fn cause_condition(causes: &BTreeSet<Cause>, others: &BTreeSet<Cause>) -> String {
-    let named = if causes.contains(&Cause::Unknown) { others } else { causes };
+    let are_searchable = causes.iter().all(|cause| cause.condition().is_some());
+    let named = if are_searchable { causes } else { others };
     if named.len() > CONDITIONS_MAX {
         return String::new();
     }
-    if causes.contains(&Cause::Unknown) {
+    if !are_searchable {
         let excluded: Vec<String> =
             others.iter().filter_map(Cause::condition).map(|condition| format!("NOT {condition}")).collect();
         return excluded.join(" ");
@@ -155,6 +172,11 @@ fn root_exception(record: &Record) -> Option<(&str, &str)> {
     if let Some(root) = root_cause(stack) {
         return Some((root.kind, root.message));
     }
+    // The SDK for JavaScript sends an error's code as its type, and that of a `DOMException` is a number.
+    let kind = match stack.split_once(": ") {
+        Some((class, _)) if kind.parse::<i64>().is_ok() && class.chars().all(char::is_alphanumeric) => class,
+        Some(_) | None => kind,
+    };
     Some((kind, text_of(attributes, "exception.message").unwrap_or("")))
 }
 
@@ -175,3 +197,6 @@ pub(crate) fn text_of<'a>(attributes: &'a [(Box<str>, Value)], wanted: &str) -> 
         _ => None,
     }
 }
+
+#[cfg(test)]
+mod tests;

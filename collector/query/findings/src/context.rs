@@ -1,16 +1,18 @@
 //! What all detectors share during one search: the examined time, the guard, and the totals of their scans.
 
 use crate::bursts::Bursts;
-use crate::cache::{Piece, TenantCache, pieces, record_bytes};
+use crate::cache::{Piece, TenantCache, pieces, record_bytes, stable_length};
 use crate::episodes::{Episode, LIKELIER};
 use crate::operations::TimeSeriesSet;
 use crate::request::FindingsRequest;
 use basics::{Reservation, Timestamp};
+use executor::scanning::ScanResult;
 use executor::{CutShort, QueryError, QueryGuard, SearchRequest, Work, search};
 use insights::grid::Grid;
 use model::{Filter, Present, Record, ServiceNames, Signal, TimeRange};
 use record_store::Snapshot;
 use std::any::Any;
+use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -50,6 +52,15 @@ pub(crate) struct FindingsContext<'a> {
     pub(crate) work: Work,
 }
 
+/// What the cache keeps of a [`ScanResult`].
+#[derive(Clone)]
+struct ScannedPiece<T> {
+    outputs: Vec<T>,
+    scanned: u64,
+    cut_short: Option<CutShort>,
+    bytes: u64,
+}
+
 impl<'a> FindingsContext<'a> {
     pub(crate) fn new(guard: &'a QueryGuard, request: &'a FindingsRequest, grid: Grid) -> FindingsContext<'a> {
         let names = ServiceNames::default();
@@ -85,7 +96,7 @@ impl<'a> FindingsContext<'a> {
     pub(crate) fn searched(&self, time_series: &TimeSeriesSet) -> Duration {
         let window = self.window();
         let shares = u32::try_from(time_series.spans.div_ceil(SEARCHED_SPANS)).unwrap_or(u32::MAX);
-        window.end.since(window.start) / shares.max(1)
+        stable_length(window.end.since(window.start) / shares.max(1))
     }
 
     /// All the time that is looked at.
@@ -207,6 +218,44 @@ impl<'a> FindingsContext<'a> {
         Ok(Some(value))
     }
 
+    /// Scans a range piece by piece, and returns the outputs of all. `None` if it could not all be read.
+    ///
+    /// `query` must name all that the outputs depend on, apart from the piece. The caller counts the scanned records.
+    pub(crate) fn scan<T: Any + Clone + Send + Sync>(
+        &mut self,
+        snapshot: &Snapshot,
+        range: TimeRange,
+        query: &str,
+        scan: &dyn Fn(&Piece) -> Result<ScanResult<T>, QueryError>,
+    ) -> Result<Option<ScanResult<T>>, QueryError> {
+        let pieces = self.pieces(snapshot, range);
+        let mut all =
+            ScanResult { outputs: Vec::new(), scanned: 0, cut_short: None, work: Work::default(), memory: Vec::new() };
+        let mut affordable = self.guard.free_bytes() / 4;
+        for piece in &pieces {
+            let read = self.cached(piece, query, |context| {
+                let ScanResult { outputs, scanned, cut_short, work, memory } = scan(piece)?;
+                let bytes = memory.iter().map(Reservation::bytes).sum();
+                let read = ScannedPiece { outputs, scanned, cut_short, bytes };
+                Ok(context.count(0, cut_short, work).then_some((read, bytes)))
+            })?;
+            let Some(read) = read else { return Ok(None) };
+            // Each piece repeats the groups of the others. Where these are many, one scan of everything takes less memory.
+            if read.bytes > affordable && pieces.len() > 1 {
+                drop((all, read));
+                let whole = scan(&Piece::uncached(snapshot, range))?;
+                return Ok(self.count(0, whole.cut_short, whole.work).then_some(whole));
+            }
+            affordable = affordable.saturating_sub(read.bytes);
+            let Some(memory) = self.reserve(read.bytes)? else { return Ok(None) };
+            all.memory.push(memory);
+            all.scanned += read.scanned;
+            all.cut_short = all.cut_short.or(read.cut_short);
+            all.outputs.extend(Arc::unwrap_or_clone(read).outputs);
+        }
+        Ok(Some(all))
+    }
+
     /// The newest records that match a query and began in the range.
     pub(crate) fn newest(
         &mut self,
@@ -214,11 +263,32 @@ impl<'a> FindingsContext<'a> {
         query_text: &str,
         range: TimeRange,
         limit: usize,
+    ) -> Result<Vec<Record>, QueryError> {
+        let mut pieces = self.pieces(snapshot, range);
+        pieces.sort_by_key(|piece| Reverse(piece.range.end));
+        let mut newest: Vec<Record> = Vec::new();
+        for piece in &pieces {
+            // The times of pieces may overlap, so only the records after this one are certain.
+            let certain = newest.partition_point(|record| record.position.time >= piece.range.end);
+            if certain >= limit {
+                break;
+            }
+            newest.extend(self.newest_of_piece(piece, query_text, limit)?.iter().take(limit - certain).cloned());
+            newest.sort_by_key(|record| Reverse(record.position));
+            newest.truncate(limit);
+        }
+        Ok(newest)
+    }
+
+    fn newest_of_piece(
+        &mut self,
+        piece: &Piece,
+        query_text: &str,
+        limit: usize,
     ) -> Result<Arc<Vec<Record>>, QueryError> {
-        // A range that ends at the present does not come again.
-        let is_past = self.cache.is_some() && range.end < self.request.range.end;
-        let piece = if is_past { Piece::whole(snapshot, range) } else { Piece::uncached(snapshot, range) };
-        let found = self.cached(&piece, &format!("{limit} {query_text}"), |context| {
+        let snapshot = &piece.snapshot;
+        let range = piece.range;
+        let found = self.cached(piece, &format!("{limit} {query_text}"), |context| {
             let Some(filter) = context.parse(query_text, snapshot.signal()) else { return Ok(None) };
             let request = SearchRequest { filter, range, limit, before: None, after_sequence: None };
             let mut found = search(snapshot, &request, context.guard)?;

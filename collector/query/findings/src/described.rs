@@ -1,7 +1,7 @@
 //! Makes a [`Fault`] of a draft: its times, its figures, and what its bad spans share.
 
 use crate::bursts::Bursts;
-use crate::cause::{common_error, shortened, text_of};
+use crate::cause::{Cause, common_error, shortened, text_of};
 use crate::context::{FindingsContext, QUIET_CASES, QUIET_MIN};
 use crate::draft::Draft;
 use crate::episodes::Episode;
@@ -12,8 +12,7 @@ use crate::messages::range_tail;
 use crate::shared::{SAMPLE_RECORDS, shared};
 use basics::Timestamp;
 use executor::QueryError;
-use model::{Record, TimeRange};
-use std::sync::Arc;
+use model::{Record, TimeRange, TraceId};
 use std::time::Duration;
 
 /// Most bad spans at the start of an episode that are taken for strays, and the least quiet after them: in intervals
@@ -154,9 +153,34 @@ pub(crate) fn described(
         }
     }
     let shared = shared(&those, &others, &fault.all_query);
-    let error = if draft.has_failures { common_error(&those) } else { None };
+    let error = if draft.has_failures {
+        error_of_step(context, evidence, draft)?.or_else(|| common_error(&those))
+    } else {
+        None
+    };
     let statement = if fault.only.is_none() { common_statement(&those) } else { None };
     Ok(measured.for_fault(Fault { episodes: bursts.count, shared, error, statement, ..fault }))
+}
+
+/// Describes the exception of a draft's latest failure, if only a step within that request has recorded it.
+fn error_of_step(
+    context: &mut FindingsContext<'_>,
+    evidence: Evidence<'_>,
+    draft: &Draft,
+) -> Result<Option<Box<str>>, QueryError> {
+    let sample = evidence.sample;
+    let times = draft.times(context);
+    let failures = draft.operations.iter().flat_map(|operation| sample.failures(operation, times));
+    let latest =
+        failures.filter(|(_, cause)| draft.causes.contains(cause)).max_by_key(|(at, _)| sample.spans[*at].start);
+    let Some((at, Cause::InStep(cause))) = latest else { return Ok(None) };
+    let request = &sample.spans[at];
+    let Some((trace_id, condition)) = TraceId::new(request.trace_id).zip(cause.condition()) else { return Ok(None) };
+    let range = TimeRange {
+        start: Timestamp(request.start),
+        end: Timestamp(request.end()).saturating_add(Duration::from_secs(1)),
+    };
+    Ok(common_error(&context.newest(evidence.spans, &format!("trace_id={trace_id} {condition}"), range, 1)?))
 }
 
 /// The database statement that nine in ten of these spans run.
@@ -175,7 +199,7 @@ pub(crate) fn sample(
     query_text: &str,
     range: TimeRange,
     limit: usize,
-) -> Result<Arc<Vec<Record>>, QueryError> {
+) -> Result<Vec<Record>, QueryError> {
     context.newest(evidence.spans, query_text, range_tail(range, evidence.searched), limit)
 }
 

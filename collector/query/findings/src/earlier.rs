@@ -3,6 +3,7 @@
 //! A short slice of the same time yesterday, or of the oldest spans, is compared with the end of the range. Only if an operation
 //! is clearly worse than then is all the time since examined.
 
+use crate::cache::{stable_length, stable_start};
 use crate::candidates::candidates;
 use crate::context::FindingsContext;
 use crate::episodes::{is_clear, sum, whole};
@@ -27,6 +28,8 @@ const LOOKBACK: Duration = Duration::from_secs(24 * 3_600);
 const SLICE_SPANS: f64 = 16_000.0;
 const SLICE_MIN: Duration = Duration::from_secs(5);
 const SLICE_MAX: Duration = Duration::from_secs(20 * 60);
+/// The slice moves on in steps of this length, so that most checks find it in the cache.
+const SLICE_STEP: Duration = Duration::from_secs(5 * 60);
 /// A median needs this many spans.
 const SPANS_MIN: u64 = 20;
 /// The share of failures that makes a second look worthwhile.
@@ -43,10 +46,10 @@ pub(crate) fn lasting(
     let present = evidence.time_series;
     // The reference slice lies a day back, or at the oldest spans, and always before the examined time. If too little
     // of it remains, there is no baseline.
-    let start =
-        oldest(sources.spans).max(window.end.saturating_sub(LOOKBACK).min(window.start.saturating_sub(SLICE_MAX)));
+    let yesterday = window.end.saturating_sub(LOOKBACK).min(window.start.saturating_sub(SLICE_MAX));
+    let start = oldest(sources.spans).max(stable_start(yesterday, SLICE_STEP));
     let per_span = window.end.since(window.start).as_nanos() as f64 / present.spans.max(1) as f64;
-    let length = Duration::from_nanos(whole(per_span * SLICE_SPANS)).clamp(SLICE_MIN, SLICE_MAX);
+    let length = stable_length(Duration::from_nanos(whole(per_span * SLICE_SPANS))).clamp(SLICE_MIN, SLICE_MAX);
     let slice = TimeRange { start, end: start.saturating_add(length).min(window.start) };
     if slice.end.since(slice.start) < length / 4 || present.all.is_empty() {
         return Ok(Vec::new());
@@ -85,13 +88,11 @@ pub(crate) fn lasting(
 /// Whether the recent cells of `now` are clearly slower, or fail more often, than `then`.
 fn is_worse(recent: &std::ops::Range<usize>, now: &TimeSeries, then: &TimeSeries) -> bool {
     let failed = sum(&now.failures()[recent.clone()]);
-    let is_slower = match (reliable_median(now, recent.clone()), reliable_median(then, 0..CELLS)) {
-        (Some((now_nanos, _)), Some((then_nanos, _))) => {
-            let (_, factor) = SLOWER_MARGINS[0];
-            now_nanos as f64 >= then_nanos as f64 * factor && now_nanos - then_nanos >= SLOWER_NANOS_MIN
-        }
-        _ => false,
-    };
+    let medians = reliable_median(then, 0..CELLS).and_then(|then| Some((reliable_median(now, recent.clone())?, then)));
+    let is_slower = medians.is_some_and(|((now_nanos, _), (then_nanos, _))| {
+        let (_, factor) = SLOWER_MARGINS[0];
+        now_nanos as f64 >= then_nanos as f64 * factor && now_nanos - then_nanos >= SLOWER_NANOS_MIN
+    });
     is_slower || (failed.share() >= FAILED_SHARE_MIN && is_clear(failed, sum(&then.failures())))
 }
 

@@ -90,6 +90,9 @@ fn stands_out(cell: Cell, rest: Cell) -> bool {
 /// already going on in the first cell is left out, because its start is unknown. `least` is the
 /// log-likelihood ratio that each needs.
 pub(crate) fn episodes(cells: &[Cell], range_from: usize, least: f64) -> Vec<Episode> {
+    if cells.iter().all(|cell| cell.bad == 0) {
+        return Vec::new();
+    }
     let begins = cells.iter().position(|cell| cell.all > 0).unwrap_or(0);
     let (mut found, calm) = taken_out(cells, least);
     found.sort_by_key(|episode| episode.from);
@@ -264,27 +267,41 @@ fn taken_out(cells: &[Cell], least: f64) -> (Vec<Episode>, Vec<Cell>) {
 }
 
 fn strongest(cells: &[Cell], least: f64) -> Option<Episode> {
-    let total = sum(cells);
+    let total = Some(sum(cells)).filter(|total| total.bad >= BAD_MIN)?;
     // Counts are far below 2^53.
     let all_bad = total.bad as f64;
     let share = total.share();
     let mut best: Option<Episode> = None;
-    // An episode begins and ends with something bad.
-    for from in (0..cells.len()).filter(|from| cells[*from].bad > 0) {
+    // Pearson's chi-squared is never below the likelihood ratio, and rules out most stretches without a logarithm.
+    let is_chance =
+        |excess: f64, expected: f64| excess * excess * all_bad < (least - 1.0) * expected * (all_bad - expected);
+    // The greatest excess of any stretch that begins at `from`, and the bad events that are expected from there on.
+    let mut excess_max: f64 = 0.0;
+    let mut expected_max = 0.0;
+    for (from, first) in cells.iter().enumerate().rev() {
+        excess_max = excess_max.max(0.0) + first.bad as f64 - first.all as f64 * share;
+        expected_max += first.all as f64 * share;
+        // An episode begins and ends with something bad.
+        if first.bad == 0 || excess_max <= 0.0 {
+            continue;
+        }
         let mut within = Cell::default();
         for (until, cell) in (from + 1..).zip(&cells[from..]) {
             within = within.and(*cell);
             if cell.bad == 0 || within.bad < BAD_MIN {
                 continue;
             }
-            // Pearson's chi-squared is never below the likelihood ratio, and rules out most stretches without a logarithm.
             let expected = within.all as f64 * share;
-            let excess = within.bad as f64 - expected;
-            if excess * excess * all_bad < (least - 1.0) * expected * (all_bad - expected) {
+            // The required excess is concave in the length. If it is out of reach here and at the end, it is in between too.
+            if is_chance(excess_max, expected) && is_chance(excess_max, expected_max) {
+                break;
+            }
+            if is_chance(within.bad as f64 - expected, expected) {
                 continue;
             }
             let likelier = likelier(within, total.without(within));
-            if likelier >= least && best.is_none_or(|best| likelier > best.likelier) {
+            // Of equally clear stretches, the earliest is taken.
+            if likelier >= least && best.is_none_or(|best| (likelier, best.from) > (best.likelier, from)) {
                 best = Some(Episode { from, until, within, likelier });
             }
         }

@@ -3,6 +3,7 @@
 //! Shapes are joined into patterns first, so that a message with a name in it is one finding.
 
 use crate::bursts::{Bursts, with_recurrences};
+use crate::cache::{stable_length, stable_start};
 use crate::cause::common_error;
 use crate::context::{FindingsContext, QUIET_CASES};
 use crate::episodes::{BAD_MIN, Cell, Episode, calm_baseline, episodes, likelier, runs, sum, whole};
@@ -17,14 +18,15 @@ use crate::sample::shape_key;
 use crate::shared::{SAMPLE_RECORDS, shared};
 use basics::Timestamp;
 use executor::QueryError;
-use executor::scanning::{CountedPattern, JoinedPattern, PatternCell, PatternGrouping, count_patterns, join_patterns};
+use executor::scanning::{
+    CountedPattern, JoinedPattern, PatternCell, PatternGrouping, ScanResult, count_patterns, join_patterns,
+};
 use insights::grid::CELLS;
 use insights::query_text::{for_service, for_texts, shape_texts};
 use model::{Level, Record, Signal, TimeRange};
 use record_store::Snapshot;
 use std::collections::{BTreeMap, HashSet};
 use std::ops::Range;
-use std::sync::Arc;
 use std::time::Duration;
 use text_index::{PLACEHOLDER, Splitter};
 
@@ -62,15 +64,9 @@ pub(crate) fn new_patterns(
     evidence: Evidence<'_>,
 ) -> Result<Vec<RelatedFinding>, QueryError> {
     // Count warnings and errors by service and shape, and join similar shapes into patterns.
-    let Some(trouble) = context.parse(TROUBLE, Signal::Logs) else { return Ok(Vec::new()) };
+    let Some(scan) = count_troubles(context, logs)? else { return Ok(Vec::new()) };
     let grid = context.grid;
     let logged = &series.logged;
-    let grouping =
-        PatternGrouping { is_by_service: true, cell_of: &|time| grid.cell(time), slots: &grid.slots(), only: None };
-    let scan = count_patterns(logs, &trouble, context.window(), grouping, context.guard)?;
-    if !context.count(scan.scanned, scan.cut_short, scan.work) {
-        return Ok(Vec::new());
-    }
     let mut by_service: BTreeMap<Box<str>, Vec<CountedPattern>> = BTreeMap::new();
     for counted in scan.outputs {
         let Some(service) = &counted.service else { continue };
@@ -137,7 +133,7 @@ pub(crate) fn new_patterns(
     let busy_seconds = cell_width.as_secs_f64() * logged.cells.iter().filter(|is_logged| **is_logged).count() as f64;
     let searched = Duration::try_from_secs_f64(busy_seconds * SEARCHED_RECORDS as f64 / logged.records as f64);
     let searched = match searched {
-        Ok(searched) if logged.records > SEARCHED_RECORDS => searched,
+        Ok(searched) if logged.records > SEARCHED_RECORDS => stable_length(searched),
         _ => Duration::MAX,
     };
     let mut found: Vec<RelatedFinding> = Vec::new();
@@ -152,6 +148,28 @@ pub(crate) fn new_patterns(
         }
     }
     Ok(found)
+}
+
+/// Counts warnings and errors by service, shape and cell. A shape may occur more than once. `None` if they could not all be counted.
+fn count_troubles(
+    context: &mut FindingsContext<'_>,
+    logs: &Snapshot,
+) -> Result<Option<ScanResult<CountedPattern>>, QueryError> {
+    let Some(trouble) = context.parse(TROUBLE, Signal::Logs) else { return Ok(None) };
+    let grid = context.grid;
+    let guard = context.guard;
+    let grouping =
+        PatternGrouping { is_by_service: true, cell_of: &|time| grid.cell(time), slots: &grid.slots(), only: None };
+    let scan = context.scan(logs, context.window(), &grid.width().to_string(), &|piece| {
+        count_patterns(&piece.snapshot, &trouble, piece.range, grouping, guard)
+    })?;
+    let Some(mut scan) = scan else { return Ok(None) };
+    context.scanned += scan.scanned;
+    // Cached counts are numbered by the cells of an earlier grid.
+    for counts in scan.outputs.iter_mut().flat_map(|pattern| &mut pattern.cells) {
+        counts.cell = grid.cell(counts.first).unwrap_or(counts.cell);
+    }
+    Ok(Some(scan))
 }
 
 /// Gives more weight to the cells that have at least twice the spans of the first quarter. An error that one request in 500 has
@@ -380,7 +398,7 @@ fn fetch_by_shape(
     range: TimeRange,
     limit: usize,
 ) -> Result<(Vec<Record>, Vec<Record>), QueryError> {
-    let records = Arc::unwrap_or_clone(context.newest(logs, query_text, range, limit)?).into_iter();
+    let records = context.newest(logs, query_text, range, limit)?.into_iter();
     Ok(records.partition(|record| {
         let text = record.message();
         shapes.contains(splitter.split(&text).map_or(&*text, |split| split.shape))
@@ -393,15 +411,21 @@ fn contains_all(shape: &str, texts: &[String]) -> bool {
     texts.iter().all(|text| shape.contains(&text.to_lowercase()))
 }
 
-/// The last part of a range, of at most this length.
+/// The last part of a range, of at most this length. Its start moves in steps of an eighth of that.
 pub(crate) fn range_tail(range: TimeRange, length: Duration) -> TimeRange {
-    TimeRange { start: range.start.max(range.end.saturating_sub(length)), ..range }
+    if range.end.since(range.start) <= length {
+        return range;
+    }
+    let step = length / 8;
+    TimeRange { start: stable_start(range.end.saturating_sub(length), step).saturating_add(step), ..range }
 }
 
 /// Parts of a range, the newest first.
 fn split_into_stretches(range: TimeRange) -> Vec<TimeRange> {
     const PARTS: i64 = 5;
-    let length = range.end.0.saturating_sub(range.start.0) / PARTS;
+    // The length is rounded down, so that only the last part changes while the range grows.
+    let length = stable_length(range.end.since(range.start) / 25 * 4).as_nanos();
+    let length = i64::try_from(length).unwrap_or(i64::MAX).min(range.end.0.saturating_sub(range.start.0) / PARTS);
     let start_of = |part: i64| if part == PARTS { range.end.0 } else { range.start.0 + part * length };
     (0..PARTS)
         .rev()

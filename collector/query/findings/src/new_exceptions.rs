@@ -2,19 +2,21 @@
 //! old message.
 
 use crate::NewPattern;
+use crate::cause::Cause;
 use crate::context::{FindingsContext, QUIET_CASES, QUIET_MIN};
 use crate::episodes::BAD_MIN;
 use crate::evidence::Evidence;
 use crate::fault::{DetailKind, Fault, FaultKind, begin_together};
 use crate::finding::{Finding, PatternSource};
 use crate::measured::{count_matches, counted};
+use crate::messages::range_tail;
 use crate::observations::observations;
 use crate::related::{AFTERMATH, RelatedFinding};
 use crate::sources::FindingsSources;
 use basics::Timestamp;
 use executor::QueryError;
 use insights::query_text::{for_service, one_of};
-use insights::{ExceptionGroup, ExceptionsRequest, ExceptionsResult, GroupNotes, exceptions_since, short_type};
+use insights::{ExceptionGroup, ExceptionsResult, GroupNotes, group_exceptions, scan_exceptions, short_type};
 use model::TimeRange;
 use std::time::Duration;
 
@@ -29,35 +31,22 @@ pub(crate) fn add(
     evidence: Evidence<'_>,
     found: &mut Vec<RelatedFinding>,
 ) -> Result<(), QueryError> {
-    let range = context.request.range;
     let window = context.window();
     // In a large store only the latest spans are read. The search for a group then shows whether it is older.
-    let start = window.start.max(window.end.saturating_sub(evidence.searched));
-    let request = ExceptionsRequest { range: TimeRange { start: range.start.max(start), ..range }, service: None };
-    let result = exceptions_since([sources.logs, sources.spans], &request, start, GroupNotes::Nothing, context.guard)?;
-    if !context.count(0, result.cut_short, result.work) {
-        return Ok(());
-    }
+    let start = range_tail(window, evidence.searched).start;
+    let Some(result) = read_groups(context, sources, start, None, GroupNotes::Nothing)? else { return Ok(()) };
     let groups: Vec<&ExceptionGroup> = result.groups.iter().filter(|group| is_clearly_new(context, group)).collect();
     let groups: Vec<_> = groups.into_iter().filter(|group| !is_shown(found, group)).collect();
     context.has_more |= groups.len() > GROUPS_MAX;
     for group in groups.into_iter().take(GROUPS_MAX) {
         // The first scan does not collect the names of failed operations. They are read only for a new group that spans
         // report.
-        let mut again = ExceptionsResult::default();
-        if group.spans_query.is_some() {
-            let group_request = ExceptionsRequest { service: Some(group.service.clone()), ..request };
-            again = exceptions_since(
-                [sources.logs, sources.spans],
-                &group_request,
-                start,
-                GroupNotes::FailedOperations,
-                context.guard,
-            )?;
-        }
-        if !context.count(0, again.cut_short, again.work) {
-            continue;
-        }
+        let again = if group.spans_query.is_some() {
+            read_groups(context, sources, start, Some(&group.service), GroupNotes::FailedOperations)?
+        } else {
+            Some(ExceptionsResult::default())
+        };
+        let Some(again) = again else { continue };
         let group = again.groups.iter().find(|candidate| candidate.id == group.id).unwrap_or(group);
         let finding = match (&group.logs_query, &group.spans_query) {
             (_, Some(query)) if !group.failed_operations.is_empty() => from_spans(context, evidence, group, query)?,
@@ -69,6 +58,29 @@ pub(crate) fn add(
         found.extend(finding.map(|finding| RelatedFinding::hitting(finding, hits)));
     }
     Ok(())
+}
+
+/// Groups the exceptions since `start`, of one service or of all. `None` if they could not all be read.
+fn read_groups(
+    context: &mut FindingsContext<'_>,
+    sources: FindingsSources<'_>,
+    start: Timestamp,
+    service: Option<&str>,
+    noted: GroupNotes,
+) -> Result<Option<ExceptionsResult>, QueryError> {
+    let range = context.request.range;
+    let guard = context.guard;
+    let snapshots = [sources.logs, sources.spans];
+    let query = format!("{service:?} {noted:?} {:?}", sources.logs.application_packages());
+    let mut scans = Vec::new();
+    for snapshot in snapshots {
+        let scan = context.scan(snapshot, TimeRange { start, ..range }, &query, &|piece| {
+            scan_exceptions(&piece.snapshot, service, piece.range, noted, guard)
+        })?;
+        let Some(scan) = scan else { return Ok(None) };
+        scans.push(scan);
+    }
+    Ok(Some(group_exceptions(snapshots, scans, TimeRange { start: range.start.max(start), ..range }, start, guard)))
 }
 
 /// Whether an exception is new, and lasting and frequent enough to report.
@@ -133,7 +145,7 @@ fn from_spans(
     let fault = Fault {
         operations: group.failed_operations.clone(),
         until: group_end(context, group),
-        causes: vec![group.kind.clone()],
+        causes: vec![Cause::Exception(group.kind.clone()).key()],
         error: Some(describe(group)),
         detail: Some(DetailKind::Exception.describe([Box::<str>::from(group.title())])),
         query,

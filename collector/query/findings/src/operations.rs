@@ -2,19 +2,20 @@
 //!
 //! An operation is a service, a kind of span, a name, and for a call its callee.
 
+mod counts;
+
 use crate::context::FindingsContext;
 use crate::episodes::Cell;
 use basics::Reservation;
+use counts::SpanCounts;
 use executor::QueryError;
 use insights::grid::CELLS;
 use insights::peer_of_class;
 use insights::query_text::{equals, for_service, one_of, phrase};
-use insights::traffic::{CountScope, Selection, count};
-use model::{
-    AddedAttribute, DUPLICATE_CALL, Filter, PROXY_ROLE_KEY, Peer, ProxyRole, ServiceNames, SpanKind, TimeRange,
-};
+use model::{AddedAttribute, DUPLICATE_CALL, PROXY_ROLE_KEY, Peer, ProxyRole, ServiceNames, SpanKind, TimeRange};
 use record_store::Snapshot;
 use record_store::traffic::{Slot, SpanClass, Weight, duration_step, nanos_of_step};
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
@@ -97,7 +98,10 @@ pub(crate) struct TimeSeriesSet {
 /// The course of an operation.
 #[derive(Debug, Default)]
 pub(crate) struct TimeSeries {
-    cells: BTreeMap<usize, Spans>,
+    /// The cells that have spans, ascending.
+    cells: Vec<(usize, Spans)>,
+    /// The number of cell 0, counted from 1970.
+    first_number: i64,
     /// The conditions that select its peer; senders may name it in several ways.
     peer_conditions: BTreeSet<String>,
     /// The sampling weights of its spans.
@@ -132,28 +136,26 @@ impl TimeSeriesSet {
         spans: &Snapshot,
         range: TimeRange,
     ) -> Result<TimeSeriesSet, QueryError> {
-        let selection = Selection { snapshot: spans, filter: &Filter::All, range };
-        let mut traffic = count(selection, CountScope::TimeSeriesByPeer(context.grid.width()), context.guard)?;
-        if !context.count(traffic.scanned, traffic.cut_short, traffic.work) {
-            return Ok(TimeSeriesSet::default());
-        }
+        let Some(mut counts) = SpanCounts::read(context, spans, range)? else { return Ok(TimeSeriesSet::default()) };
         let mut all: BTreeMap<Operation, TimeSeries> = BTreeMap::new();
+        let first_number = context.grid.time(0).0 / context.grid.width();
         let mut totals = vec![Cell::default(); CELLS];
-        let mut slots = traffic.counts.time_series.drain().peekable();
+        let mut slots = counts.slots.drain().peekable();
         while let Some(number) = slots.peek().map(|(number, ..)| *number) {
-            let class = &traffic.counts.classes()[number];
+            let class = &counts.classes[number];
             let series = all.entry(Operation::new(class, &context.names)).or_default();
             series.peer_conditions.extend(peer_conditions(class));
+            series.first_number = first_number;
             series.weights.insert(class.weight);
             while let Some((_, start, slot)) = slots.next_if(|(next, ..)| *next == number) {
                 if let Some(cell) = context.grid.cell(start) {
                     totals[cell] =
                         totals[cell].and(Cell { all: slot.spans, bad: slot.spans * u64::from(class.is_error) });
-                    series.cells.entry(cell).or_default().add(class, slot);
+                    series.cell_mut(cell).add(class, slot);
                 }
             }
         }
-        Ok(TimeSeriesSet { all, totals, spans: traffic.scanned, _memory: Some(traffic.into_memory()) })
+        Ok(TimeSeriesSet { all, totals, spans: counts.spans, _memory: Some(counts.memory) })
     }
 
     /// The course of an operation. A rare name may have been counted without it.
@@ -237,6 +239,24 @@ fn peer_condition(key: &str, value: &str) -> String {
 }
 
 impl TimeSeries {
+    fn cell_mut(&mut self, cell: usize) -> &mut Spans {
+        let is_next = self.cells.last().is_none_or(|(last, _)| *last < cell);
+        let index = if is_next { self.cells.len() } else { self.index_from(cell) };
+        if self.cells.get(index).is_none_or(|(known, _)| *known != cell) {
+            self.cells.insert(index, (cell, Spans::default()));
+        }
+        &mut self.cells[index].1
+    }
+
+    /// The index in `cells` of this cell, or of the next one that has spans.
+    fn index_from(&self, cell: usize) -> usize {
+        self.cells.partition_point(|(known, _)| *known < cell)
+    }
+
+    fn within(&self, cells: Range<usize>) -> &[(usize, Spans)] {
+        self.cells.get(self.index_from(cells.start)..self.index_from(cells.end)).unwrap_or_default()
+    }
+
     /// Whether its spans stand for different numbers of requests.
     pub(crate) fn is_sampled_unevenly(&self) -> bool {
         self.weights.len() > 1
@@ -244,12 +264,12 @@ impl TimeSeries {
 
     /// The first cell that has spans.
     pub(crate) fn begins(&self) -> usize {
-        self.cells.keys().next().copied().unwrap_or(CELLS)
+        self.cells.first().map_or(CELLS, |(cell, _)| *cell)
     }
 
     /// The cell after the last one before `cell` that has spans: trouble that shows in `cell` may have begun there.
     pub(crate) fn quiet_from(&self, cell: usize) -> usize {
-        self.cells.range(..cell).next_back().map_or(cell, |(last, _)| last + 1)
+        self.within(0..cell).last().map_or(cell, |(last, _)| last + 1)
     }
 
     /// The cells that have spans, each with the number of requests that these stand for and with their stored number.
@@ -271,7 +291,7 @@ impl TimeSeries {
     pub(crate) fn slower_than(&self, nanos: i64) -> Vec<Cell> {
         let first = duration_step(nanos);
         let mut cells = self.series(|spans| {
-            spans.succeeded.steps.iter().filter(|(step, _)| *step >= first).map(|(_, count)| count).sum()
+            spans.succeeded.steps.iter().rev().take_while(|(step, _)| *step >= first).map(|(_, count)| count).sum()
         });
         for (cell, spans) in &self.cells {
             cells[*cell].all -= spans.failed;
@@ -293,24 +313,29 @@ impl TimeSeries {
     /// The usual percentiles in nanoseconds: those of the calmest quarter of the time, so that an episode does not count itself as
     /// usual. What was usual once stays so, or a lasting episode would become the norm. `None` if there is too little data.
     pub(crate) fn usual<const N: usize>(&self, percents: [u64; N]) -> Option<[i64; N]> {
-        let total: u64 = self.cells.values().map(|spans| spans.succeeded.spans).sum();
+        let total: u64 = self.cells.iter().map(|(_, spans)| spans.succeeded.spans).sum();
         let block_spans = (total / 4).clamp(BLOCK_SPANS.start, BLOCK_SPANS.end);
-        let mut block = Slot::default();
+        let mut pooled = Slot::default();
         let mut so_far = [const { Vec::new() }; N];
         let mut usual = [i64::MAX; N];
         // Cells are pooled into blocks with enough spans for a percentile. After each block, take the lower quartile of
         // the blocks so far. The lowest of these is the result, so later slow blocks cannot raise it.
-        for spans in self.cells.values() {
-            block.absorb(&spans.succeeded);
+        for (_, spans) in &self.cells {
+            let mut block = &spans.succeeded;
+            if pooled.spans > 0 || block.spans < block_spans {
+                pooled.absorb(block);
+                block = &pooled;
+            }
             if block.spans < block_spans {
                 continue;
             }
             for ((percent, so_far), usual) in percents.iter().zip(&mut so_far).zip(&mut usual) {
-                let nanos = percentile(&block, *percent);
+                let nanos = percentile(block, *percent);
                 so_far.insert(so_far.partition_point(|other| *other < nanos), nanos);
                 *usual = so_far[so_far.len() / 4].min(*usual);
             }
-            block = Slot::default();
+            pooled.spans = 0;
+            pooled.steps.clear();
         }
         (usual[0] < i64::MAX).then_some(usual)
     }
@@ -323,7 +348,7 @@ impl TimeSeries {
     /// A percentile of the spans of some cells in nanoseconds, and how many spans these are. `None` without any.
     pub(crate) fn percentile(&self, cells: Range<usize>, percent: u64) -> Option<(i64, u64)> {
         let mut all = Slot::default();
-        for (_, spans) in self.cells.range(cells) {
+        for (_, spans) in self.within(cells) {
             all.absorb(&spans.succeeded);
         }
         (all.spans > 0).then(|| (percentile(&all, percent), all.spans))
@@ -331,7 +356,7 @@ impl TimeSeries {
 
     /// Spans that took `slow_nanos` or more, or else failed ones, spread over some cells.
     pub(crate) fn examples(&self, cells: Range<usize>, slow_nanos: Option<i64>, limit: usize) -> Vec<Example> {
-        let examples = self.cells.range(cells).filter_map(|(cell, spans)| {
+        let examples = self.within(cells).iter().filter_map(|(cell, spans)| {
             let (nanos, trace) = match slow_nanos {
                 Some(slow) => {
                     spans.succeeded.example.filter(|(nanos, _)| duration_step(*nanos) >= duration_step(slow))?
@@ -340,7 +365,14 @@ impl TimeSeries {
             };
             Some(Example { cell: *cell, nanos, trace })
         });
-        spread(examples.collect(), limit)
+        // The roundest numbers are evenly spaced, and stay the choice while an episode grows. So their traces are read only once.
+        let mut examples: Vec<Example> = examples.collect();
+        examples.sort_by_key(|example| {
+            Reverse(self.first_number.saturating_add_unsigned(example.cell as u64).trailing_zeros())
+        });
+        examples.truncate(limit);
+        examples.sort_by_key(|example| example.cell);
+        examples
     }
 }
 
@@ -375,8 +407,8 @@ fn percentile(spans: &Slot, percent: u64) -> i64 {
         if rank <= *count {
             let from = nanos_of_step(*step);
             let until = nanos_of_step(step.saturating_add(1));
-            let within = i128::from(until - from) * (2 * i128::from(rank) - 1) / (2 * i128::from(*count));
-            return from.saturating_add(i64::try_from(within).unwrap_or(0));
+            let within = (until - from).unsigned_abs().saturating_mul(2 * rank - 1) / (2 * count);
+            return from.saturating_add_unsigned(within);
         }
         rank -= count;
     }

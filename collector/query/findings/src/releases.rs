@@ -1,9 +1,11 @@
 //! Deployments: a `service.version` that comes after another one of the same service. Also notes which services there
 //! are, and when anything was logged at all.
 
+use crate::cache::Piece;
 use crate::context::FindingsContext;
 use basics::Timestamp;
 use executor::QueryError;
+use executor::scanning::ENTRY_BYTES;
 use insights::grid::CELLS;
 use insights::query_text::{equals, for_service};
 use insights::versions::{FirstTimes, VERSION_FIELD, keep_earlier, scan_versions};
@@ -78,9 +80,48 @@ fn add_senders(
     snapshot: &Snapshot,
     senders: &mut FirstTimes,
 ) -> Result<[bool; CELLS], QueryError> {
-    let scan = scan_versions(snapshot, context.grid, context.window(), senders, context.guard)?;
-    context.count(scan.scanned, scan.cut_short, scan.work);
-    Ok(scan.heard)
+    let grid = context.grid;
+    let mut heard = [false; CELLS];
+    let mut pieces = Vec::new();
+    for piece in context.pieces(snapshot, context.window()) {
+        let read = context.cached(&piece, &grid.width().to_string(), |context| read_senders(context, &piece))?;
+        // After a partial scan, old versions would seem new.
+        let Some(read) = read else { return Ok(heard) };
+        pieces.push(read);
+    }
+    for read in pieces {
+        context.scanned += read.records;
+        for cell in read.heard.iter().filter_map(|time| grid.cell(time.0)) {
+            heard[cell] = true;
+        }
+        for (sender, time) in &read.first_times {
+            keep_earlier(senders.entry(sender.clone()).or_insert(*time), *time);
+        }
+    }
+    Ok(heard)
+}
+
+/// The senders of one piece.
+struct Senders {
+    first_times: FirstTimes,
+    /// The starts of the cells that have records.
+    heard: Vec<Timestamp>,
+    records: u64,
+}
+
+/// Returns the senders of a piece with their bytes. `None` if it could not all be read.
+fn read_senders(context: &mut FindingsContext<'_>, piece: &Piece) -> Result<Option<(Senders, u64)>, QueryError> {
+    let grid = context.grid;
+    let mut first_times = FirstTimes::new();
+    let scan = scan_versions(&piece.snapshot, grid, piece.range, &mut first_times, context.guard)?;
+    let heard: Vec<Timestamp> = (0..CELLS).filter(|cell| scan.heard[*cell]).map(|cell| grid.time(cell)).collect();
+    let mut bytes = size_of_val(&heard[..]) as u64;
+    for (service, version) in first_times.keys() {
+        let texts = [&service.name, &service.namespace, &service.k8s_namespace].into_iter().chain(version);
+        bytes += ENTRY_BYTES + texts.map(|text| text.len() as u64).sum::<u64>();
+    }
+    let senders = Senders { first_times, heard, records: scan.scanned };
+    Ok(context.count(0, scan.cut_short, scan.work).then_some((senders, bytes)))
 }
 
 fn later_ones(all: &First, seen_late: i64) -> Vec<Release> {

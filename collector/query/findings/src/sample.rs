@@ -16,6 +16,7 @@ mod tree;
 pub(crate) use lines::{SampledLine, shape_key};
 pub(crate) use spans::{Instance, SampledSpan, StatusCode};
 
+use crate::cache::stable_length;
 use crate::cause::Cause;
 use crate::context::FindingsContext;
 use crate::episodes::{Cell, whole};
@@ -24,7 +25,7 @@ use crate::sources::FindingsSources;
 use basics::{Reservation, TextHash, Timestamp};
 use executor::QueryError;
 use executor::scanning::trace_id_filter;
-use insights::grid::CELLS;
+use insights::grid::{CELLS, Grid};
 use model::{Filter, Signal, SpanKind, TimeRange, TraceId};
 use record_store::Snapshot;
 use record_store::traffic::{Classes, SpanClass};
@@ -346,6 +347,15 @@ pub(crate) fn affordable_spans(context: &FindingsContext<'_>) -> u64 {
     context.guard.free_bytes() / (4 * spans::SPAN_BYTES)
 }
 
+/// Chooses the cell that is about `distance` before the last of `busy`. A distant one stays the same for several cells, so that its
+/// slice is found in the cache.
+fn cell_near(grid: Grid, busy: &[usize], distance: usize) -> Option<&usize> {
+    let later = &busy[busy.len().saturating_sub(distance + 1)..];
+    // The number with the most trailing zeros stays the choice for as long as possible.
+    let near = later.iter().take((distance / 3).min(busy.len() / 12).max(1));
+    near.max_by_key(|cell| (grid.time(**cell).0 / grid.width()).trailing_zeros())
+}
+
 /// Each slice is at the end of its cell, and is as long as [`SLICE_SPANS`] take there.
 fn slices(
     context: &FindingsContext<'_>,
@@ -363,13 +373,14 @@ fn slices(
     // Distances count only cells with spans, so that no slice is wasted on a gap in the data.
     let busy: Vec<usize> = (0..CELLS).filter(|cell| counts[*cell] > 0 && grid.time(*cell) < end).collect();
     let per_span = 1.0 + log_records as f64 / 2.0 / time_series.spans.max(1) as f64;
-    let spaced = SLICE_DISTANCES.iter().filter_map(|distance| busy.get(busy.len().saturating_sub(distance + 1)));
+    let spaced = SLICE_DISTANCES.iter().filter_map(|distance| cell_near(grid, &busy, *distance));
     let mut slices: Vec<TimeRange> = spaced
         .chain(wanted)
         .map(|cell| {
             // The last cell is not full yet.
             let usual = counts[*cell].max(counts[cell.saturating_sub(1)]) as f64 * per_span;
-            let length = Duration::from_nanos(whole(grid.width() as f64 * SLICE_SPANS / usual.max(1.0))).max(SLICE_MIN);
+            let length = Duration::from_nanos(whole(grid.width() as f64 * SLICE_SPANS / usual.max(1.0)));
+            let length = stable_length(length).max(SLICE_MIN);
             let end = grid.time(cell + 1).min(end);
             TimeRange { start: end.saturating_sub(length), end }.intersect(context.window())
         })

@@ -217,10 +217,12 @@ fn for_each_step(context: &FindingsContext<'_>, sample: &Sample, each: &mut dyn 
             continue;
         }
         let mut series = StepSeries { operation, step, cells: vec![Cell::default(); CELLS], requests: Vec::new() };
+        // Both lists ascend.
+        let mut having = having.iter().peekable();
         for index in own_requests {
             let Request { cell, span, .. } = requests[*index];
+            let has_step = having.next_if(|(.., request)| request == index).is_some();
             if matches!(step, Step::Span(_)) || logging.contains(&(service, cell)) {
-                let has_step = having.binary_search_by_key(index, |(.., request)| *request).is_ok();
                 series.cells[cell] = series.cells[cell].and(Cell { all: 1, bad: u64::from(!has_step) });
                 series.requests.push((cell, span, has_step));
             }

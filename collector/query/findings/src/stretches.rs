@@ -9,9 +9,10 @@
 use crate::candidates::{Candidate, Trouble};
 use crate::context::FindingsContext;
 use crate::episodes::{BAD_MIN, Cell, Episode, runs, sum};
-use crate::operations::{Example, TimeSeriesSet, spread};
+use crate::operations::{Example, TimeSeriesSet};
 use crate::sample::Sample;
 use basics::Timestamp;
+use executor::scanning::scrambled;
 use model::TimeRange;
 use std::time::Duration;
 
@@ -171,7 +172,10 @@ fn mean_interval(times: &[Timestamp]) -> Duration {
 /// The examples of summaries may have any cause, so a candidate for one cause takes its own from the sample.
 fn with_examples(context: &FindingsContext<'_>, sample: &Sample, mut candidate: Candidate) -> Candidate {
     if candidate.cause.is_some() && !sample.is_complete {
-        let spans = spread(candidate.bad_spans(context, sample).collect(), EXAMPLES_MAX);
+        // The lowest hashes stay the choice while an episode grows, so their traces are read only once.
+        let mut spans: Vec<usize> = candidate.bad_spans(context, sample).collect();
+        spans.sort_by_cached_key(|at| scrambled(sample.spans[*at].trace()));
+        spans.truncate(EXAMPLES_MAX);
         candidate.examples = spans
             .into_iter()
             .map(|at| &sample.spans[at])

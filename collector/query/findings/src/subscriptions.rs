@@ -41,7 +41,7 @@ pub(crate) fn faults(
     let (bad_query, _) = draft.bad_and_good(&of_topic);
     let bad = sample(context, evidence, &bad_query, draft.times(context), SAMPLE_RECORDS)?;
     let mut by_subscription: BTreeMap<&str, Vec<&Record>> = BTreeMap::new();
-    for span in bad.iter() {
+    for span in &bad {
         if let Some(subscription) = text_of(&span.attributes, SUBSCRIPTION_KEY) {
             by_subscription.entry(subscription).or_default().push(span);
         }

@@ -14,13 +14,13 @@ mod search;
 
 pub use frames::Frame;
 pub use jvm::{Cause, root_cause};
-pub use reader::GroupNotes;
+pub use reader::{ExceptionReports, GroupNotes};
 
 use crate::baseline::compared_from;
 use crate::query_text::for_service;
 use crate::traffic::Senders;
 use basics::{Reservation, TextHash, Timestamp};
-use executor::scanning::scan_all;
+use executor::scanning::{ScanResult, scan_all};
 use executor::{CutShort, QueryError, QueryGuard, Work};
 use frames::Origin;
 use model::{Field, Filter, Signal, SpanId, TimeRange, TraceId};
@@ -120,37 +120,51 @@ pub fn exceptions(
     request: &ExceptionsRequest,
     guard: &QueryGuard,
 ) -> Result<ExceptionsResult, QueryError> {
-    exceptions_since(snapshots, request, compared_from(request.range), GroupNotes::Nothing, guard)
+    let window = TimeRange { start: compared_from(request.range), end: request.range.end };
+    let mut scans = Vec::new();
+    for snapshot in snapshots {
+        scans.push(scan_exceptions(snapshot, request.service.as_deref(), window, GroupNotes::Nothing, guard)?);
+    }
+    Ok(group_exceptions(snapshots, scans, request.range, window.start, guard))
 }
 
-/// Like [`exceptions`], reading from `start` on.
-pub fn exceptions_since(
-    snapshots: [&Snapshot; 2],
-    request: &ExceptionsRequest,
-    start: Timestamp,
+/// Reads the exceptions of the records that began in a range, of one service or of all.
+pub fn scan_exceptions(
+    snapshot: &Snapshot,
+    service: Option<&str>,
+    range: TimeRange,
     noted: GroupNotes,
     guard: &QueryGuard,
-) -> Result<ExceptionsResult, QueryError> {
-    let window = TimeRange { start, end: request.range.end };
+) -> Result<ScanResult<ExceptionReports>, QueryError> {
+    let logged = match snapshot.signal() {
+        Signal::Logs => Some(Filter::Or(vec![attribute_exists(KEYS[0]), attribute_exists(KEYS[2])])),
+        // The reader finds the spans with events faster than a filter would, unless it must fetch them.
+        Signal::Spans => snapshot.has_external().then(|| attribute_exists(model::AddedAttribute::Events.key())),
+    };
+    let conditions: Vec<Filter> = logged.into_iter().chain(service.map(crate::service_filter)).collect();
+    let filter = if conditions.is_empty() { Filter::All } else { Filter::And(conditions) };
+    scan_all(snapshot, &filter, range, guard, || Ok(Reader::new(noted, snapshot.application_packages().clone())))
+}
+
+/// Builds the groups of `range` from scans that together cover the snapshots from `start` to the end of the range.
+pub fn group_exceptions(
+    snapshots: [&Snapshot; 2],
+    scans: Vec<ScanResult<ExceptionReports>>,
+    range: TimeRange,
+    start: Timestamp,
+    guard: &QueryGuard,
+) -> ExceptionsResult {
+    let window = TimeRange { start, end: range.end };
     let known_from = crate::environments::known_from(&snapshots, window, guard);
     let mut result = ExceptionsResult { known_from, ..ExceptionsResult::default() };
     let mut tallies: HashMap<u64, Tally, TextHash> = HashMap::default();
     let packages = snapshots[0].application_packages();
-    for snapshot in snapshots {
-        let logged = match snapshot.signal() {
-            Signal::Logs => Some(Filter::Or(vec![attribute_exists(KEYS[0]), attribute_exists(KEYS[2])])),
-            // The reader finds the spans with events faster than a filter would, unless it must fetch them.
-            Signal::Spans => snapshot.has_external().then(|| attribute_exists(model::AddedAttribute::Events.key())),
-        };
-        let conditions: Vec<Filter> =
-            logged.into_iter().chain(request.service.as_deref().map(crate::service_filter)).collect();
-        let filter = if conditions.is_empty() { Filter::All } else { Filter::And(conditions) };
-        let mut scan = scan_all(snapshot, &filter, window, guard, || Ok(Reader::new(noted, packages.clone())))?;
+    for mut scan in scans {
         result.scanned += scan.scanned;
         result.cut_short = result.cut_short.into_iter().chain(scan.cut_short).min();
         result.work = result.work.and(scan.work);
         result._memory.append(&mut scan.memory);
-        for (id, tally) in scan.outputs.into_iter().flatten() {
+        for (id, tally) in scan.outputs.into_iter().flat_map(|reports| reports.0) {
             match tallies.entry(id) {
                 Entry::Occupied(known) => known.into_mut().absorb(tally),
                 Entry::Vacant(unknown) => _ = unknown.insert(tally),
@@ -173,11 +187,11 @@ pub fn exceptions_since(
     let mut searches = search::searches(&tallies);
     let groups = tallies.into_iter().filter_map(|(id, tally)| {
         let service = names.label(&tally.service);
-        build_group(id, service, tally, searches.remove(&id)?, calm_from, request.range)
+        build_group(id, service, tally, searches.remove(&id)?, calm_from, range)
     });
     result.groups = groups.collect();
     result.groups.sort_by_key(|group| (Reverse(group.occurrences.len()), group.id));
-    Ok(result)
+    result
 }
 
 /// Builds a filter for records that have the attribute.

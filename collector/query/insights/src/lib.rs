@@ -25,8 +25,8 @@ pub use environments::{
     EnvironmentSenders, Environments, environment_queries, first_match, known_from, newest, oldest,
 };
 pub use exceptions::{
-    Cause, ExceptionExample, ExceptionGroup, ExceptionsRequest, ExceptionsResult, Frame, GroupNotes, exceptions,
-    exceptions_since, root_cause, short_type,
+    Cause, ExceptionExample, ExceptionGroup, ExceptionReports, ExceptionsRequest, ExceptionsResult, Frame, GroupNotes,
+    exceptions, group_exceptions, root_cause, scan_exceptions, short_type,
 };
 pub use journey::{RequestStep, StepKind, StepProxy, covered, journey};
 pub use services::{

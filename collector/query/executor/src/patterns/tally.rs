@@ -15,7 +15,7 @@ use std::sync::Arc;
 use text_index::limits::MERGED_SHAPES;
 
 /// The records of one pattern.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct CountedPattern {
     /// Their shape, or their whole message if it has none.
     pub shape: Arc<str>,

@@ -135,3 +135,25 @@ fn all_of_time_has_its_cells() {
     let all = Grid::over(TimeRange { start: Timestamp::MIN, end: Timestamp::MAX });
     assert!(all.cell(0).is_some());
 }
+
+#[test]
+fn no_stretch_is_clearer_than_the_strongest() {
+    for seed in 0..300 {
+        let mut chance = testkit::faulty_disk::Chance::new(seed);
+        let raised = chance.index(30)..chance.index(50);
+        let noise = 1 + chance.number() % 6;
+        let rise = 1 + chance.number() % 30;
+        let mut cells = Vec::new();
+        for cell in 0..30 {
+            let bad = chance.number() % if raised.contains(&cell) { rise } else { noise };
+            cells.push(Cell { all: bad + chance.number() % 200, bad });
+        }
+        let total = sum(&cells);
+        let stretches = (1..=cells.len()).flat_map(|length| cells.windows(length));
+        let counts = stretches.filter(|stretch| stretch[0].bad > 0 && stretch[stretch.len() - 1].bad > 0).map(sum);
+        let ratios =
+            counts.filter(|within| within.bad >= BAD_MIN).map(|within| likelier(within, total.without(within)));
+        let clearest = ratios.filter(|ratio| *ratio >= LIKELIER).max_by(f64::total_cmp);
+        assert_eq!(strongest(&cells, LIKELIER).map(|episode| episode.likelier), clearest, "seed {seed}");
+    }
+}

@@ -31,14 +31,16 @@ fn an_episode_does_not_count_itself_as_usual() {
     };
     assert_eq!([slow(40), slow(2)], [slow(100); 2]);
     assert!((50_000_000..60_000_000).contains(&slow(40)), "{}", slow(40));
-    assert_eq!(TimeSeries { cells: BTreeMap::from([(1, cell(1, 5))]), ..TimeSeries::default() }.slow_nanos(), None);
+    assert_eq!(TimeSeries { cells: vec![(1, cell(1, 5))], ..TimeSeries::default() }.slow_nanos(), None);
 }
 
 #[test]
-fn examples_are_spread_over_the_time() {
+fn examples_are_spread_over_the_time_and_stay_while_it_grows() {
     let cells =
         (0..100u8).map(|number| (usize::from(number), Spans { failed_in: Some((0, [number; 16])), ..cell(1, 1) }));
     let series = TimeSeries { cells: cells.collect(), ..TimeSeries::default() };
-    let found: Vec<u8> = series.examples(20..60, None, 4).iter().map(|example| example.trace[0]).collect();
-    assert_eq!(found, [25, 35, 45, 55]);
+    for until in [57, 60, 64] {
+        let found: Vec<u8> = series.examples(20..until, None, 5).iter().map(|example| example.trace[0]).collect();
+        assert_eq!(found, [24, 32, 40, 48, 56]);
+    }
 }

@@ -2,7 +2,9 @@
 //!
 //! Clocks are compared only within a service. Between services, durations are.
 
+use super::spans::cause_index;
 use super::{NONE, Sample};
+use crate::cause::Cause;
 use crate::operations::Operation;
 use insights::covered;
 use model::{SpanKind, TimeRange};
@@ -14,6 +16,8 @@ const WALK_MAX: usize = 2_000;
 const DEPTH_MAX: usize = 128;
 /// The calls beside a span are looked for if it has this much time to explain, in nanoseconds.
 const BESIDE_NANOS_MIN: i64 = 5_000_000;
+/// Some SDKs round the start of a span to this, so a step may seem to begin after its request has ended.
+const CLOCK_STEP_NANOS: i64 = 1_000_000;
 /// Calls that are looked at to learn which service answers them.
 const ANSWERS_MAX: usize = 20;
 
@@ -35,21 +39,64 @@ impl Sample {
         let count = self.spans.len();
         let mut tree =
             Tree { parents: vec![NONE; count], first_children: vec![NONE; count], next_siblings: vec![NONE; count] };
-        let mut by_operation = vec![Vec::new(); self.operations.len()];
         for (span, at) in self.spans.iter().zip(0u32..) {
-            by_operation[self.number(at as usize)].push(at as usize);
             if let Some(parent) = span.parent_key.and_then(|key| self.by_key.get(&key)).filter(|parent| **parent != at)
             {
                 tree.parents[at as usize] = *parent;
                 tree.next_siblings[at as usize] = std::mem::replace(&mut tree.first_children[*parent as usize], at);
             }
         }
+        let mut by_operation = std::mem::take(&mut self.by_operation);
+        by_operation.resize(self.operations.len(), Vec::new());
+        let sorted_lengths: Vec<usize> = by_operation.iter().map(Vec::len).collect();
+        for at in self.tree.parents.len()..count {
+            by_operation[self.number(at)].push(at);
+        }
         // Workers deliver spans in any order, and findings must be repeatable.
-        for spans in &mut by_operation {
-            spans.sort_unstable_by_key(|at| (self.spans[*at].start, self.spans[*at].key));
+        for (spans, sorted) in by_operation.iter_mut().zip(sorted_lengths) {
+            if spans.len() > sorted {
+                spans.sort_by_cached_key(|at| (self.spans[*at].start, self.spans[*at].key));
+            }
         }
         self.tree = tree;
         self.by_operation = by_operation;
+        self.inherit_causes();
+    }
+
+    /// Gives a failed request without a cause that of its step. Express records an exception only on the span of its handler.
+    ///
+    /// Steps are matched by trace and time, because the sample may lack the layers in between that did not fail.
+    fn inherit_causes(&mut self) {
+        let mut failed: Vec<usize> = (0..self.spans.len()).filter(|at| self.class(*at).is_error).collect();
+        failed.sort_by_cached_key(|at| (self.spans[*at].trace_id, self.spans[*at].start, self.spans[*at].key));
+        let mut inherited = Vec::new();
+        for trace in failed.chunk_by(|left, right| self.spans[*left].trace_id == self.spans[*right].trace_id) {
+            for request in trace.iter().copied() {
+                if self.spans[request].cause.is_none() && self.operation(request).is_request() {
+                    inherited.extend(self.cause_of_step(request, trace).map(|cause| (request, cause.clone())));
+                }
+            }
+        }
+        for (request, cause) in inherited {
+            self.spans[request].cause = cause_index(&mut self.causes, Cause::InStep(Box::new(cause)));
+        }
+    }
+
+    /// The exception of a request's last step among the `failed` spans of its trace. `None` if a call has failed, which says more.
+    fn cause_of_step(&self, request: usize, failed: &[usize]) -> Option<&Cause> {
+        let span = &self.spans[request];
+        let later = &failed[failed.partition_point(|at| self.spans[*at].start < span.start)..];
+        let meanwhile = later
+            .iter()
+            .copied()
+            .take(DEPTH_MAX)
+            .filter(|at| self.spans[*at].start <= span.end().saturating_add(CLOCK_STEP_NANOS));
+        let within = meanwhile.filter(|at| self.is_one_service(*at, request));
+        if within.clone().any(|at| self.operation(at).is_outgoing()) {
+            return None;
+        }
+        let steps = within.filter(|at| self.class(*at).kind == SpanKind::Internal);
+        steps.filter_map(|at| self.cause(at)).rfind(|cause| cause.exception().is_some())
     }
 
     pub(crate) fn parent(&self, of: usize) -> Option<usize> {

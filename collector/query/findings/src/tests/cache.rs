@@ -49,14 +49,59 @@ fn findings_are_the_same_with_a_cache_of_any_size_while_records_arrive_late_and_
             assert_eq!((fresh.faults.len(), fresh.patterns.len()), (1, 1));
             scanned = (cached.scanned, fresh.scanned);
         }
-        assert!(scanned.0 < scanned.1 && memory.used_bytes() > 0, "{bytes} bytes: {scanned:?}");
-        tenant.cache.as_ref().unwrap().for_tenant(TENANT, NOW);
+        // The small cache is filled by counts and samples, which do not change what counts as scanned.
+        assert!(scanned.0 < scanned.1 || bytes < 1 << 20, "{scanned:?}");
+        assert!(memory.used_bytes() > 0);
+        tenant.cache.as_ref().unwrap().for_tenant(TENANT, NOW.saturating_add(HOUR));
         assert_eq!(memory.used_bytes(), 0);
     }
 }
 
+#[test]
+fn a_full_cache_evicts_the_oldest_entries_but_none_of_the_running_search() {
+    let cache = FindingsCache::new(MemoryBudget::new(400_000));
+    let key = |number| crate::cache::Key { extent: vec![number], ..Default::default() };
+    for (number, second) in (0..).zip([1, 2, 3, 3, 3, 3]) {
+        cache.for_tenant(TENANT, Timestamp(second * SECOND)).put(key(number), Arc::new(()), 100_000);
+    }
+    let entries = cache.for_tenant(TENANT, Timestamp(4 * SECOND));
+    assert_eq!(Vec::from_iter((0..6).filter(|number| entries.get::<()>(&key(*number)).is_some())), [2, 3, 4]);
+}
+
 mod suite_properties {
     use super::*;
+
+    /// After 75 minutes, the first cell moves on with every minute. The head grows to runs of both lengths.
+    #[test]
+    fn findings_are_the_same_with_a_cache_while_their_cells_move() {
+        for (seed, per_minute, bytes) in [(1, 900, 64 << 20), (2, 200, 1 << 20), (3, 3_000, 64 << 20)] {
+            let mut chance = Chance::new(seed);
+            let mut tenant = LiveTenant::new();
+            tenant.cache = Some(FindingsCache::new(MemoryBudget::new(bytes)));
+            for number in -75..12 {
+                let version = if number < 6 { "1" } else { "2" };
+                let requests = requests_of(number, per_minute, &mut chance);
+                tenant.send(requests.into_iter().map(|record| with_version(version, record)).collect());
+                if number == 8 || (seed > 1 && chance.once_in(15)) {
+                    tenant.seal();
+                }
+                if number < 6 {
+                    continue;
+                }
+                tenant.send(requests_of(number - chance.index(30) as i64, 5, &mut chance));
+                let now = Timestamp(minute(number + 1) - chance.index(20) as i64 * SECOND);
+                let cached = tenant.detect(now, HOUR / 4, None);
+                let cache = tenant.cache.take();
+                let fresh = tenant.detect(now, HOUR / 4, None);
+                tenant.cache = cache;
+                assert_eq!(
+                    (&cached.faults, &cached.patterns, &cached.releases),
+                    (&fresh.faults, &fresh.patterns, &fresh.releases)
+                );
+                assert_eq!((fresh.faults.len(), fresh.patterns.len(), fresh.releases.len()), (1, 1, 1));
+            }
+        }
+    }
 
     #[test]
     fn pages_share_a_result_until_it_is_old_or_older_records_arrive() {

@@ -147,3 +147,20 @@ fn the_search_of_a_group_finds_no_exception_of_another_group() {
         assert_eq!(matches(snapshot, query, TimeRange::ALL).len(), group.occurrences.len(), "{query}");
     }
 }
+
+#[test]
+fn exceptions_that_only_the_span_of_a_handler_records_are_named_and_told_apart() {
+    let scene = Scene::new(ENDS, |second| {
+        let handler = timed(SpanKind::Internal, "shop", "request handler", 2, 1, 1, 5);
+        let route = request("shop", "GET /pay", 9);
+        match second - BEGINS {
+            -60..35 => vec![failed(route), thrown(handler, "RangeError", "")],
+            75.. => vec![failed(route), thrown(handler, "23", "TimeoutError: too late")],
+            _ => vec![route, handler],
+        }
+    });
+    assert_eq!(
+        scene.headlines(),
+        [["shop: TimeoutError — 100% errors in GET /pay"], ["shop: RangeError — 100% errors in GET /pay"]]
+    );
+}

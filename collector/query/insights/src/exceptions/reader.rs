@@ -43,7 +43,7 @@ pub(super) struct Report {
 }
 
 /// The reports of one group.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Tally {
     pub(super) service: ServiceId,
     /// Its type as log records and as spans write it; `None` if they have not reported it without a wrapper.
@@ -158,6 +158,10 @@ pub enum GroupNotes {
     FailedOperations,
 }
 
+/// The exceptions that some records report, by the id of their group.
+#[derive(Debug, Clone)]
+pub struct ExceptionReports(pub(super) HashMap<u64, Tally, TextHash>);
+
 /// The groups that one worker has read, by their ids.
 pub(super) struct Reader {
     groups: HashMap<u64, Tally, TextHash>,
@@ -167,10 +171,10 @@ pub(super) struct Reader {
 }
 
 impl ParallelAccumulator for Reader {
-    type Output = HashMap<u64, Tally, TextHash>;
+    type Output = ExceptionReports;
 
-    fn finish(self) -> Self::Output {
-        self.groups
+    fn finish(self) -> ExceptionReports {
+        ExceptionReports(self.groups)
     }
 }
 

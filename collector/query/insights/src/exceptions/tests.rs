@@ -3,9 +3,10 @@
 use super::*;
 use executor::SearchRequest;
 use model::{AddedAttribute, Present, Record, Value};
-use query_testkit::fleet::in_memory;
+use query_testkit::fleet::new_spans;
 use query_testkit::{NOW, TENANT, new_logs, text, unlimited_guard};
 use record_store::RecordStore;
+use std::sync::Arc;
 use testkit::faulty_disk::Chance;
 use testkit::spans::span;
 
@@ -53,11 +54,13 @@ impl Reports {
 
     /// Returns the groups, after checking that their searches find what they count.
     fn groups(&self, packages: &[&str]) -> Vec<ExceptionGroup> {
-        let store =
-            RecordStore::new(Signal::Logs).with_application_packages(packages.iter().copied().map(Box::from).collect());
+        let packages: Arc<[Box<str>]> = packages.iter().copied().map(Box::from).collect();
+        let store = RecordStore::new(Signal::Logs).with_application_packages(packages.clone());
         store.append(vec![new_logs(1, &self.logs, None)]);
         let logs = store.snapshot(TENANT);
-        let spans = in_memory(&self.spans);
+        let store = RecordStore::new(Signal::Spans).with_application_packages(packages);
+        store.append(new_spans(1, &self.spans));
+        let spans = store.snapshot(TENANT);
         let request =
             ExceptionsRequest { range: TimeRange { start: Timestamp(NOW.0 - 2_000), end: NOW }, service: None };
         let groups = exceptions([&logs, &spans], &request, &unlimited_guard()).unwrap().groups;

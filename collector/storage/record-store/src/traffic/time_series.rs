@@ -178,7 +178,8 @@ impl TimeSeriesSet {
         self.slots * SLOT_BYTES
     }
 
-    pub(super) fn encode(&self, classes: &Classes) -> Vec<u8> {
+    /// Writes the table that [`TimeSeriesSet::absorb_table`] reads. It takes about a fifth of the memory of the slots.
+    pub fn encode(&self, classes: &Classes) -> Vec<u8> {
         let first =
             self.by_class.iter().filter_map(|slots| slots.first()).map(|(number, _)| *number).min().unwrap_or(0);
         let mut table = TableWriter::default();
