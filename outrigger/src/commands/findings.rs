@@ -133,7 +133,8 @@ fn fault(fault: &Fault, end: Time, options: &str) -> Vec<String> {
         lines.push(format!("  version {} was deployed {earlier} earlier", escaped(&release.version)));
     }
     if !fault.passed_on_by.is_empty() {
-        lines.push(format!("  also affects {}", names(&fault.passed_on_by)));
+        let verb = if fault.until.is_some() { "affected" } else { "affects" };
+        lines.push(format!("  also {verb} {}", names(&fault.passed_on_by)));
     }
     lines.extend(in_common(&fault.shared));
     let start = fault.counted.as_ref().map_or(fault.since, |counted| counted.start);
