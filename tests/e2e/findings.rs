@@ -1,5 +1,6 @@
 //! Findings on applications and faults that others made (tests/real-input/incidents), and on Spring Boot and Go.
 
+use crate::calls::{ask, send_logs};
 use crate::endings::start_ready;
 use crate::tokens::{new_token, write_tokens};
 use std::process::Command;
@@ -26,6 +27,23 @@ pub(crate) fn replay_incidents(plan: ProcessPlan, options: &[&str]) -> String {
     let data = std::env::var("OUTRIGGER_LABELLED_INCIDENTS").expect("`cargo xtask test` names the data");
     let args = [data, format!("http://{}", process.otlp_http), format!("http://{}", process.web)];
     run("replay.py", |command| command.args(args).args(options).env("OUTRIGGER_TOKEN", &token.secret))
+}
+
+#[test]
+fn the_configured_packages_decide_where_an_exception_was_thrown() {
+    let dir = tempfile::tempdir().unwrap();
+    let collector_yaml = "  exceptions: { application_packages: [kr.shop] }\n".to_owned();
+    let process = start_ready(&ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) });
+    let stack = "java.lang.IllegalStateException: empty\n\tat kr.platform.Checks.require(Checks.java:3)\n\tat kr.shop.Cart.pay(Cart.java:7)";
+    send_logs(&process, &[stack]);
+    testkit::eventually("the group is named after the application's frame", || {
+        let response = ask(&process, "/api/v1/exceptions");
+        if response["groups"][0]["frame"]["function"] == "kr.shop.Cart.pay" {
+            Ok(())
+        } else {
+            Err(response.to_string())
+        }
+    });
 }
 
 mod suite_incidents {
@@ -56,13 +74,17 @@ mod suite_outages {
 mod suite_spring {
     use std::process::Command;
     use testkit::outrigger_process::binary_path;
-    use tests::environment::repository;
+    use tests::environment::{is_soak, repository, series_seed};
 
     #[test]
     fn each_fault_of_a_spring_and_go_application_is_notified_once_with_its_cause() {
         let mut command = Command::new("python3");
         command.arg("-B").arg(repository().join("tests/real-input/spring/run.py"));
         command.arg(binary_path()).arg(testkit::real_input_dir().join("spring"));
+        command.arg(format!("--seed={}", series_seed("OUTRIGGER_SPRING_SEED", 8)));
+        if !is_soak() {
+            command.arg("--short");
+        }
         assert!(command.status().unwrap().success(), "the run has failed; its first line has the seed that repeats it");
     }
 }

@@ -313,6 +313,17 @@ pub(crate) const SUITES: &[Suite] = &[
         ..USUAL
     },
     Suite {
+        name: "spring",
+        summary: "notifications for shuffled, overlapping faults in Spring Boot and Go services behind nginx",
+        // It mostly waits, beside all the following suites.
+        budget: seconds(460),
+        installation: seconds(180),
+        load: Load::HalfCore,
+        subjects: &["insights", "findings", "alerts"],
+        needs: &[LINUX, MICROMAMBA, PYTHON, JAVA, MAVEN, POSTGRESQL, NGINX, SPRING],
+        ..USUAL
+    },
+    Suite {
         name: "incidents",
         summary: "the accuracy of findings on 46 published faults, and their false alarms",
         budget: seconds(190),
@@ -450,17 +461,6 @@ pub(crate) const SUITES: &[Suite] = &[
         needs: &[DOCKER],
         // The tests need a binary of their own only to make tokens.
         steps: &[Step::Check("image", build_image), Step::Tests(E2E_WITH_DEV_BINARY)],
-        ..USUAL
-    },
-    Suite {
-        name: "spring",
-        summary: "notifications for 14 shuffled, overlapping faults in Spring Boot and Go services behind nginx",
-        // It runs in real time, and has no short form.
-        tier: Tier::Nightly,
-        budget: seconds(1_800),
-        installation: seconds(180),
-        subjects: &["insights", "findings", "alerts"],
-        needs: &[LINUX, MICROMAMBA, PYTHON, JAVA, MAVEN, POSTGRESQL, NGINX, SPRING],
         ..USUAL
     },
     Suite {

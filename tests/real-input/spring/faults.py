@@ -4,6 +4,7 @@ A fault is a function that breaks the application, waits, and repairs it. It doe
 """
 
 import contextlib
+import itertools
 import signal
 import socket
 import time
@@ -13,6 +14,7 @@ from typing import Callable
 from application import call, stop
 
 PAIR_COUNT = 6
+SHORT_COUNT = 3
 JVM_START_SECONDS = 20
 HANG_AFTER_SECONDS = 60
 
@@ -138,3 +140,12 @@ def draw_groups(generator):
             groups = pairs + [[fault] for fault in shuffled[2 * PAIR_COUNT :]]
             generator.shuffle(groups)
             return groups
+
+
+def draw_short_group(generator):
+    """Draws faults that can all overlap. Those of instances take too long, since they start further JVMs."""
+    quick = [fault for fault in FAULTS if "instances" not in fault.occupies]
+    while True:
+        group = generator.sample(quick, SHORT_COUNT)
+        if all(first.occupies.isdisjoint(second.occupies) for first, second in itertools.combinations(group, 2)):
+            return group

@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from pathlib import Path
 
-WRONG_FAULTS_MAX = 1
+FAULTS_PER_MISTAKE = 14
 OPENINGS_PER_FAULT_MAX = 1.2
 SHARE_TOLERANCE = 0.15
 # All times are in seconds.
@@ -90,7 +90,8 @@ def parse_time(text):
 
 def read_alerts(path):
     """Yields the time and the alert of each notification about an incident."""
-    for line in path.read_text().splitlines():
+    # The receiver may still be writing the last line.
+    for line in path.read_text().split("\n")[:-1]:
         body = json.loads(line)
         for alert in sorted(body["alerts"], key=lambda alert: alert["status"] == "resolved"):
             if alert["labels"]["alertname"] == "Incident":
@@ -209,7 +210,7 @@ def evaluate(truth_path, webhooks_path):
         print(f"{'FALSE ALARM' if is_calm else 'extra':17}{opened - truth['start']:6.0f}  {incident.opening.summary}")
 
     right = sum(not verdict.misses for verdict in verdicts.values())
-    right_min = max(1, len(faults) - WRONG_FAULTS_MAX)
+    right_min = max(1, len(faults) - len(faults) // FAULTS_PER_MISTAKE)
     openings = len(incidents) / max(1, len(faults))
     unresolved = sum(bool(incident.firing) for incident in incidents)
     print(f"\nright: {right} of {len(faults)} (at least {right_min})")

@@ -2,6 +2,8 @@
 
 After a calm start with a cold cache, the faults follow back to back, mostly in overlapping pairs. An orderly rollout and a scale-down end
 the run. Outrigger has its default configuration, apart from its addresses, one scrape job and one webhook.
+
+With --short, one group of three faults overlaps, and the run ends when their incidents are resolved. That takes seven minutes.
 """
 
 import argparse
@@ -15,21 +17,30 @@ import tempfile
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
 from pathlib import Path
 
 import judge
 from application import Application, Users
-from faults import FAULTS, draw_groups
+from faults import FAULTS, draw_groups, draw_short_group
 from recording import Receiver, write_series
 
 # All times are in seconds. A pair is the range from which the seed draws.
-CALM = 190
-DURATION = (100, 110)
-OVERLAP_AFTER = (20, 50)
 PAUSE = (2, 12)
 ROLLOUT_AFTER = 60
 SCALE_DOWN_AFTER = 40  # After the rollout.
 SCALED_DOWN_MIN = 120
+
+
+@dataclass
+class Pace:
+    calm: int
+    duration: tuple
+    overlap_after: tuple
+
+
+LONG = Pace(calm=190, duration=(100, 110), overlap_after=(20, 50))
+SHORT = Pace(calm=120, duration=(70, 80), overlap_after=(10, 20))
 
 
 class Truth:
@@ -57,24 +68,34 @@ class Truth:
         self.save()
 
 
-def inject_group(application, truth, group, generator):
+def inject_group(application, truth, group, pace, generator):
     with ThreadPoolExecutor() as workers:
         running = []
         for fault in group:
             if running:
-                time.sleep(generator.randint(*OVERLAP_AFTER))
+                time.sleep(generator.randint(*pace.overlap_after))
             period = functools.partial(truth.period, fault.name)
-            running.append(workers.submit(fault.inject, application, period, generator.randint(*DURATION)))
+            running.append(workers.submit(fault.inject, application, period, generator.randint(*pace.duration)))
         for injection in running:
             injection.result()
 
 
-def play(application, truth, groups, generator):
+def play(application, truth, groups, pace, generator):
     with truth.period("cache-warm-up"):
-        time.sleep(CALM)
+        time.sleep(pace.calm)
     for group in groups:
         time.sleep(generator.randint(*PAUSE))
-        inject_group(application, truth, group, generator)
+        inject_group(application, truth, group, pace, generator)
+
+
+def wait_for_resolutions(webhooks):
+    deadline = time.time() + judge.RESOLVED_WITHIN
+    time.sleep(judge.NOTIFIED_WITHIN)
+    while time.time() < deadline and any(incident.firing for incident in judge.read_incidents(webhooks)):
+        time.sleep(2)
+
+
+def roll_out_and_scale_down(application, truth):
     recovered = time.time()
     time.sleep(ROLLOUT_AFTER)
     with truth.period("rollout"):
@@ -84,7 +105,6 @@ def play(application, truth, groups, generator):
     with truth.period("scale-down"):
         application.route_to(application.instances[1:])
     time.sleep(max(SCALED_DOWN_MIN, recovered + judge.RESOLVED_WITHIN - time.time()))
-    truth.save()
 
 
 def parse_arguments():
@@ -93,6 +113,7 @@ def parse_arguments():
     parser.add_argument("prepared", type=Path, help="the folder that prepare.sh has filled")
     parser.add_argument("--seed", type=int, default=random.randrange(10_000), help="repeats the order of an earlier run")
     parser.add_argument("--only", nargs="+", choices=[fault.name for fault in FAULTS], help="injects just these faults, overlapping")
+    parser.add_argument("--short", action="store_true", help="injects three faults, and leaves out the rollout")
     parser.add_argument("--record", type=Path, metavar="DIR", help="a new folder that keeps all data and output (see recording.py); needs zstd")
     return parser.parse_args()
 
@@ -102,7 +123,12 @@ def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
     print(f"seed {args.seed}", flush=True)
     generator = random.Random(args.seed)
-    groups = [[fault for fault in FAULTS if fault.name in args.only]] if args.only else draw_groups(generator)
+    if args.only:
+        groups = [[fault for fault in FAULTS if fault.name in args.only]]
+    elif args.short:
+        groups = [draw_short_group(generator)]
+    else:
+        groups = draw_groups(generator)
     with contextlib.ExitStack() as cleanup:
         if args.record:
             args.record.mkdir(parents=True)
@@ -114,7 +140,13 @@ def main():
         application = Application(args.binary.resolve(), args.prepared.resolve(), folder, cleanup)
         application.start(config)
         users = cleanup.enter_context(Users(application.ports["nginx"], args.seed))
-        play(application, Truth(application, users), groups, generator)
+        truth = Truth(application, users)
+        play(application, truth, groups, SHORT if args.short else LONG, generator)
+        if args.short:
+            wait_for_resolutions(folder / "webhooks.jsonl")
+        else:
+            roll_out_and_scale_down(application, truth)
+        truth.save()
         if args.record:
             write_series(application.urls["web"], folder / "series.jsonl")
         return judge.evaluate(folder / "truth.json", folder / "webhooks.jsonl")
