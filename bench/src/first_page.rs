@@ -5,7 +5,8 @@
 //!    and some minutes before it. One service fails during the last 20 minutes.
 //! 2. The collector is left alone until its seals and merges are done.
 //! 3. Findings, graph, services, patterns, exceptions and statements of the last hour are queried several times. The counts of
-//!    requests, calls, patterns and exceptions are compared with those of the generator.
+//!    requests, calls, patterns and exceptions are compared with those of the generator. The last minutes of the hour are held
+//!    back at first, and arrive between the requests for findings.
 //! 4. The collector's processor time is measured while nothing is sent or queried.
 //!
 //! With `--before BINARY` an earlier build stores the same records, and the two take turns in each round, so that a machine whose
@@ -14,6 +15,7 @@
 //! Start at [`run`].
 
 mod logs;
+mod portion;
 mod settings;
 mod traces;
 mod written;
@@ -27,6 +29,7 @@ use crate::stats::{SizeOf, median, millis};
 use basics::Timestamp;
 use logs::FleetLogs;
 use model::{Signal, TimeRange};
+use portion::Portion;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::io;
@@ -41,14 +44,17 @@ const LEAD: Duration = Duration::from_secs(300);
 /// The incident lasts this long, until the end of the hour.
 const INCIDENT: Duration = Duration::from_secs(1_200);
 /// A figure is the median of this many rounds.
-const ROUNDS: usize = 9;
+const ROUNDS: u32 = 9;
 /// How long a collector is left idle. On this store, its background checks for findings are about a minute apart.
 const IDLE: Duration = Duration::from_secs(360);
 /// The system counts processor time in steps of 10 ms, so a round repeats a query that takes less than this.
 const SHORT: Duration = Duration::from_millis(500);
 const SHORT_REPEATS: u32 = 4;
-/// The ranges of findings differ by this many nanoseconds. Ranges within a millisecond would share one result.
-const FINDINGS_STEP_NANOS: u64 = 2_000_000;
+/// Each request for findings asks for an hour that ends this much later, as an open page does. So it has new records to read, and cannot
+/// share the previous result.
+const FINDINGS_STEP: Duration = Duration::from_secs(15);
+/// The index of findings in [`QUERIES`].
+const FINDINGS: usize = 0;
 
 /// The web UI's queries, each with its parameters besides the range.
 const QUERIES: [(&str, &str); 6] = [
@@ -100,7 +106,7 @@ pub fn run(settings: &FleetPageSettings) -> io::Result<()> {
         builds.push(Build::start(&mut run, &plan, &traces, FleetLogs::new(settings.logs, hour))?);
     }
     for query in 0..QUERIES.len() {
-        measure(&mut run, &mut builds, query, hour)?;
+        measure(&mut run, &mut builds, query, &traces)?;
     }
     for build in &mut builds {
         build.add_stats();
@@ -151,17 +157,25 @@ pub(crate) fn send_hour(
 }
 
 /// Runs the rounds of one of [`QUERIES`] on each build that has it.
-fn measure(run: &mut DayRun<'_>, builds: &mut [Build], query: usize, hour: TimeRange) -> io::Result<()> {
+fn measure(run: &mut DayRun<'_>, builds: &mut [Build], query: usize, traces: &FleetTraces) -> io::Result<()> {
+    let hour = traces.hour;
     let mut asked = Vec::new();
     for build in builds.iter_mut().filter(|build| query < build.queries) {
         run.phase(QUERIES[query].0, &build.process);
-        let (first, response) = build.ask(query, hour, 1)?;
+        let (first, response) = build.ask(query, range_of_round(query, hour, 0), 1)?;
         build.responses.push(response);
         asked.push((build, first, Vec::new()));
     }
-    for _ in 0..ROUNDS {
+    for round in 1..=ROUNDS {
         for (build, first, rounds) in &mut asked {
-            rounds.push(millis(build.ask(query, hour, if *first < SHORT { SHORT_REPEATS } else { 1 })?.0));
+            let range = range_of_round(query, hour, round);
+            if query == FINDINGS {
+                let new = TimeRange { start: range.end.saturating_sub(FINDINGS_STEP), ..range };
+                crate::day::feed(&build.process, &Portion::new(traces, new))?;
+                crate::day::feed(&build.process, &Portion::new(&build.logs, new))?;
+            }
+            let repeats = if *first < SHORT && query != FINDINGS { SHORT_REPEATS } else { 1 };
+            rounds.push(millis(build.ask(query, range, repeats)?.0));
         }
     }
     for (build, first, rounds) in asked {
@@ -172,11 +186,19 @@ fn measure(run: &mut DayRun<'_>, builds: &mut [Build], query: usize, hour: TimeR
     Ok(())
 }
 
+/// The range that a query asks for in a round. That of findings moves, and reaches the hour in the last round.
+fn range_of_round(query: usize, hour: TimeRange, round: u32) -> TimeRange {
+    let earlier = if query == FINDINGS { FINDINGS_STEP * (ROUNDS - round) } else { Duration::ZERO };
+    TimeRange { start: hour.start.saturating_sub(earlier), end: hour.end.saturating_sub(earlier) }
+}
+
 impl Build {
     fn start(run: &mut DayRun<'_>, plan: &ProcessPlan, traces: &FleetTraces, logs: FleetLogs) -> io::Result<Build> {
         let process = OutriggerProcess::start_accepting(plan, TIMEOUT).map_err(io::Error::other)?;
-        let stored_spans = run.store_in(&plan.data_dir, &process, traces)?;
-        let stored_logs = run.store_in(&plan.data_dir, &process, &logs)?;
+        let end = range_of_round(FINDINGS, traces.hour, 0).end;
+        let time = TimeRange { start: traces.hour.start.saturating_sub(LEAD), end };
+        let stored_spans = run.store_in(&plan.data_dir, &process, &Portion::new(traces, time))?;
+        let stored_logs = run.store_in(&plan.data_dir, &process, &Portion::new(&logs, time))?;
         let stats = vec![
             ("fleet_bytes_per_span", format_bytes(stored_spans.size)),
             ("fleet_bytes_per_log_record", format_bytes(stored_logs.size)),
@@ -190,13 +212,12 @@ impl Build {
     /// Returns the mean processor time of the repeats, and the last response.
     fn ask(&mut self, query: usize, hour: TimeRange, repeats: u32) -> io::Result<(Duration, Value)> {
         let (name, path) = QUERIES[query];
-        let step_nanos = if path.starts_with("/api/v1/findings") { FINDINGS_STEP_NANOS } else { 1 };
         let mut client = QueryClient::connect(self.process.web)?;
         let before = process_cpu(self.process.id())?;
         let mut response = Value::Null;
         for _ in 0..repeats {
             // No two queries are the same. Nothing is newer than the hour.
-            let end = hour.end.saturating_sub(Duration::from_nanos(self.calls * step_nanos));
+            let end = hour.end.saturating_sub(Duration::from_nanos(self.calls));
             self.calls += 1;
             response =
                 client.ask(name, &format!("{path}&start={}&end={}", format_time(hour.start), format_time(end)))?.1;

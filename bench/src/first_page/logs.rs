@@ -2,6 +2,7 @@
 //!
 //! Records are counted while they are sent: making them twice would take minutes.
 
+use super::portion::FleetRecords;
 use super::traces::{FAILING, version_at};
 use super::{HOUR, INCIDENT, LEAD, list, with_lead, written};
 use crate::day::{Day, same};
@@ -105,6 +106,13 @@ fn message_containing(searched: &str) -> &str {
     field.and_then(|(_, rest)| rest.split_once('"')).map_or(body, |(message, _)| message)
 }
 
+impl FleetRecords for FleetLogs {
+    fn records_before(&self, batch: u64) -> u64 {
+        let with_errors = (0..batch).filter_map(|number| self.error_time(number)).count() as u64;
+        self.fleet.records().min(batch * REQUEST_RECORDS) + with_errors * ERRORS_PER_REQUEST
+    }
+}
+
 impl Day for FleetLogs {
     const SIGNAL: Signal = Signal::Logs;
     const PATH: &'static str = "/v1/logs";
@@ -114,8 +122,7 @@ impl Day for FleetLogs {
     }
 
     fn records(&self) -> u64 {
-        let with_errors = (0..self.batches()).filter_map(|number| self.error_time(number)).count() as u64;
-        self.fleet.records() + with_errors * ERRORS_PER_REQUEST
+        self.records_before(self.batches())
     }
 
     fn batches(&self) -> u64 {

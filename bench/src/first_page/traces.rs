@@ -5,6 +5,7 @@
 //!
 //! Start at [`FleetTraces::new`].
 
+use super::portion::FleetRecords;
 use super::{Counts, FleetPageSettings, HOUR, INCIDENT, LEAD, with_lead, written};
 use crate::day::Day;
 use crate::fleet::random::Random;
@@ -224,5 +225,12 @@ impl Day for FleetTraces {
     fn batch(&self, number: u64) -> Vec<Vec<u8>> {
         let first_of = |batch: u64| self.count * batch / self.batches();
         written::requests(self, (first_of(number)..first_of(number + 1)).map(|number| self.trace(number)))
+    }
+}
+
+impl FleetRecords for FleetTraces {
+    fn records_before(&self, batch: u64) -> u64 {
+        let later = self.count * batch / self.batches()..self.count;
+        self.spans - later.map(|number| self.spans(&self.trace(number))).sum::<u64>()
     }
 }
