@@ -88,8 +88,8 @@ mod suite_properties {
                 if number < 6 {
                     continue;
                 }
-                tenant.send(requests_of(number - chance.index(30) as i64, 5, &mut chance));
-                let now = Timestamp(minute(number + 1) - chance.index(20) as i64 * SECOND);
+                tenant.send(requests_of(number - (chance.number() % 30).cast_signed(), 5, &mut chance));
+                let now = Timestamp(minute(number + 1) - (chance.number() % 20).cast_signed() * SECOND);
                 let cached = tenant.detect(now, HOUR / 4, None);
                 let cache = tenant.cache.take();
                 let fresh = tenant.detect(now, HOUR / 4, None);
