@@ -14,7 +14,7 @@ mod spans;
 mod tree;
 
 pub(crate) use lines::{SampledLine, shape_key};
-pub(crate) use spans::{Instance, SampledSpan, StatusCode};
+pub(crate) use spans::{Instance, STATUS_KEYS, SampledSpan, StatusCode};
 
 use crate::cache::stable_length;
 use crate::cause::Cause;

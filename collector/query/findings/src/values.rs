@@ -7,6 +7,7 @@
 //! A new value of a resource, such as the version of a canary, has no past. It took over work from others, so the past
 //! of that work counts.
 
+use crate::cause::ERROR_TYPE_KEY;
 use crate::context::FindingsContext;
 use crate::described::{described, measure_episode, sample};
 use crate::draft::Draft;
@@ -16,6 +17,7 @@ use crate::fault::{Fault, Only};
 use crate::measured::measure;
 use crate::messages::range_tail;
 use crate::related::RelatedFinding;
+use crate::sample::STATUS_KEYS;
 use crate::shared::{SAMPLE_RECORDS, value_text};
 use executor::QueryError;
 use model::{Field, Filter, Record, Signal, TimeRange};
@@ -115,6 +117,8 @@ fn suspects<'a>(bad: &'a [Record], good: &[Record]) -> Vec<Suspect<'a>> {
         }
     }
     counts.retain(|_, (count, _)| *count >= SUGGESTING_MIN && *count * 100 >= bad.len() * SUGGESTING_SHARE);
+    // An outcome is no part of the work. Its spans end with the fault, so their recovery would never be seen.
+    counts.retain(|(field, _), _| !STATUS_KEYS.contains(field) && *field != ERROR_TYPE_KEY);
     let mut found = Vec::new();
     for ((field, value), (count, is_of_resource)) in counts {
         let good_values: Vec<Box<str>> =

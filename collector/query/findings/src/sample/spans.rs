@@ -15,7 +15,7 @@ use std::collections::HashMap;
 pub(super) const SPAN_BYTES: u64 = 3 * size_of::<SampledSpan>() as u64;
 
 /// The attributes with the status of a response: those of HTTP, and last that of gRPC.
-const STATUS_KEYS: [&str; 3] = ["http.response.status_code", "http.status_code", "rpc.grpc.status_code"];
+pub(crate) const STATUS_KEYS: [&str; 3] = ["http.response.status_code", "http.status_code", "rpc.grpc.status_code"];
 /// The codes of gRPC that blame the request.
 const GRPC_CLIENT_ERRORS: [u16; 7] = [3, 5, 6, 7, 8, 9, 16];
 /// An attribute that a consumer has when its message was delayed on purpose.

@@ -321,3 +321,18 @@ fn the_usual_failures_of_a_caller_are_no_fault_while_it_passes_on_another() {
     });
     scene.check("stock: 20% errors in GET /");
 }
+
+#[test]
+fn the_status_of_a_response_is_never_the_value_that_is_affected() {
+    let scene = Scene::new(ENDS, |second| {
+        let is_rejected = second % 4 == 0;
+        let took = if is_rejected && second >= BEGINS { 3_000 } else { 20 };
+        vec![with(
+            request("shop", "POST /", took),
+            "http.response.status_code",
+            if is_rejected { "500" } else { "200" },
+        )]
+    });
+    let result = scene.detect();
+    assert_eq!(Vec::from_iter(result.faults.iter().map(|fault| &fault.only)), [&None]);
+}
