@@ -1,11 +1,15 @@
 //! All records that match, newest first, handed over one by one as they are found.
 //!
 //! What is held is bounded by how far row groups overlap in time, not by how much matches: a record is handed over as
-//! soon as nothing newer can be unread.
+//! soon as nothing newer can be unread. Clustered row groups overlap too much for that, so
+//! their records are found and picked a page at a time.
 
-use crate::limits::FOUND_PER_RESERVATION;
+use crate::found_rows::FoundRows;
+use crate::limits::{EXPORT_PAGE_RECORDS_MAX, FOUND_PER_RESERVATION, GROUP_RECORD_BYTES, PICKED_SHARE, PIPES_GRACE};
+use crate::newest::Newest;
 use crate::pipeline::{Cell, View, load_field};
 use crate::scan::{Accumulator, FoundRecord, HeldMemory, Matches, Scan, Sources, Window};
+use engine::Batch;
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use model::{Field, Filter, Record, RecordPosition, TimeRange};
 use record_store::{RecordColumns, Snapshot};
@@ -65,31 +69,46 @@ pub fn export(
     guard: &QueryGuard,
     take: &mut dyn FnMut(ExportRow) -> ControlFlow<ExportEnd>,
 ) -> Result<ExportResult, QueryError> {
-    let scan = Scan::new(
-        snapshot,
-        &request.filter,
-        Window { before: request.before, ..Window::from_range(request.range) },
-        guard,
-    )?;
-    let mut exporter = Exporter {
-        sources: &scan.sources,
-        columns: request.columns.as_deref(),
-        take,
-        pending: BinaryHeap::new(),
-        records: 0,
-        is_over: false,
-    };
-    let progress = scan.newest_first(&mut exporter, guard);
-    let stop = progress.result().and_then(|()| exporter.hand_over(None, guard)).err();
-    let newest_left = exporter.pending.peek().map(|found| found.position).max(progress.frontier);
-    let next = newest_left.map(RecordPosition::successor);
-    Ok(ExportResult {
-        records: exporter.records,
-        scanned: progress.scanned,
-        cut_short: scan.cut_short(stop)?,
+    let mut result = ExportResult { next: request.before, ..ExportResult::default() };
+    loop {
+        let before = result.next;
+        let scan = Scan::new(snapshot, &request.filter, Window { before, ..Window::from_range(request.range) }, guard)?;
+        let mut exporter = Exporter {
+            sources: &scan.sources,
+            columns: request.columns.as_deref(),
+            take,
+            pending: BinaryHeap::new(),
+            records: 0,
+            is_over: false,
+        };
+        let Step { scanned, stop, next } = match page_records(&scan.sources, guard) {
+            Some(records) => exporter.export_page(&scan, records, guard),
+            None => exporter.export_all(&scan, guard),
+        };
+        result.records += exporter.records;
+        result.scanned += scanned;
+        result.cut_short = result.cut_short.into_iter().chain(scan.cut_short(stop)?).min();
         // The frontier of a row group that was not opened can be `before` itself, which a continuation must not include.
-        next: next.map(|next| request.before.map_or(next, |before| next.min(before))),
-    })
+        result.next = next.map(|next| before.map_or(next, |before| next.min(before)));
+        if exporter.is_over || stop.is_some() || next.is_none() {
+            return Ok(result);
+        }
+    }
+}
+
+/// How many records of clustered row groups fit into a quarter of the memory; `None` without such row groups.
+fn page_records(sources: &Sources, guard: &QueryGuard) -> Option<usize> {
+    let clustered = sources.stored().filter(|(_, group)| group.is_clustered());
+    let text_bytes = clustered.map(|(_, group)| group.text_bytes() / group.records() as u64).max()?;
+    let fitting = guard.free_bytes() / 4 / (text_bytes * PICKED_SHARE + GROUP_RECORD_BYTES);
+    Some(usize::try_from(fitting).unwrap_or(usize::MAX).clamp(1, EXPORT_PAGE_RECORDS_MAX))
+}
+
+/// How far one scan of an export got.
+struct Step {
+    scanned: u64,
+    stop: Option<Stop>,
+    next: Option<RecordPosition>,
 }
 
 struct Exporter<'a> {
@@ -126,6 +145,44 @@ impl Accumulator for Exporter<'_> {
 }
 
 impl Exporter<'_> {
+    fn export_all(&mut self, scan: &Scan, guard: &QueryGuard) -> Step {
+        let progress = scan.newest_first(self, guard);
+        let stop = progress.result().and_then(|()| self.hand_over(None, guard)).err();
+        let newest_left = self.pending.peek().map(|found| found.position).max(progress.frontier);
+        Step { scanned: progress.scanned, stop, next: newest_left.map(RecordPosition::successor) }
+    }
+
+    /// Hands over the newest `limit` records.
+    fn export_page(&mut self, scan: &Scan, limit: usize, guard: &QueryGuard) -> Step {
+        let mut newest = Newest::new(limit);
+        let progress = scan.newest_first(&mut newest, guard);
+        let (found, _memory) = newest.into_sorted(progress.stopped_at());
+        scan.sources.close_all();
+        // What was found before the deadline is still handed over, or the next step would begin at the same record.
+        let mut rest = found.as_slice();
+        let offered = self.offer_all(&mut rest, &guard.later(PIPES_GRACE));
+        let next = match (rest.first(), found.get(limit - 1)) {
+            (Some(left), _) => Some(left.position.successor()),
+            (None, Some(last)) => Some(last.position),
+            (None, None) => progress.stopped_at().map(RecordPosition::successor),
+        };
+        Step { scanned: progress.scanned, stop: progress.stop.or(offered.err()), next }
+    }
+
+    /// Offers the records in order, and leaves those in `rest` that were not taken.
+    fn offer_all(&mut self, rest: &mut &[FoundRecord], guard: &QueryGuard) -> Result<(), Stop> {
+        let mut rows = FoundRows::new(self.sources, rest);
+        while !self.is_over
+            && let Some((found, older)) = rest.split_first()
+        {
+            let (batch, row) = rows.open(found, guard)?;
+            if self.offer(&batch, FoundRecord { row, ..*found }, guard)? {
+                *rest = older;
+            }
+        }
+        Ok(())
+    }
+
     /// Hands over the pending records that are newer than every unread one.
     fn hand_over(&mut self, frontier: Option<RecordPosition>, guard: &QueryGuard) -> Result<(), Stop> {
         while !self.is_over
@@ -134,25 +191,27 @@ impl Exporter<'_> {
             if frontier.is_some_and(|frontier| found.position <= frontier) {
                 return Ok(());
             }
-            let row = self.row(found, guard)?;
-            let taken = row.map_or(ControlFlow::Continue(()), |row| {
-                self.records += 1;
-                (self.take)(row)
-            });
-            self.is_over = taken.is_break();
-            if taken == ControlFlow::Break(ExportEnd::Refused) {
-                self.records -= 1;
-                return Ok(());
+            let batch = self.sources.batch(found.source, guard)?;
+            if self.offer(&batch, found, guard)? {
+                self.pending.pop();
             }
-            self.pending.pop();
         }
         Ok(())
     }
 
+    /// Passes a record of a batch to the consumer. Returns false if it was refused.
+    fn offer(&mut self, batch: &Batch, found: FoundRecord, guard: &QueryGuard) -> Result<bool, Stop> {
+        let Some(row) = self.row(batch, found, guard)? else { return Ok(true) };
+        let response = (self.take)(row);
+        self.is_over = response.is_break();
+        let is_taken = response != ControlFlow::Break(ExportEnd::Refused);
+        self.records += u64::from(is_taken);
+        Ok(is_taken)
+    }
+
     /// `None` when its part is damaged.
-    fn row(&self, found: FoundRecord, guard: &QueryGuard) -> Result<Option<ExportRow>, Stop> {
-        let batch = self.sources.batch(found.source, guard)?;
-        let columns = RecordColumns::from_batch(&batch);
+    fn row(&self, batch: &Batch, found: FoundRecord, guard: &QueryGuard) -> Result<Option<ExportRow>, Stop> {
+        let columns = RecordColumns::from_batch(batch);
         let row = match self.columns {
             None => {
                 let bytes = crate::result::bytes_at_most(&columns, found.row);
@@ -168,7 +227,7 @@ impl Exporter<'_> {
                 ExportRow::Cells(cells?)
             }
         };
-        Ok((!self.sources.is_damaged(found.source, &batch)).then_some(row))
+        Ok((!self.sources.is_damaged(found.source, batch)).then_some(row))
     }
 }
 

@@ -10,7 +10,7 @@
 use crate::limits::{ENTRY_BYTES, PARSED_FIELDS_MAX};
 use crate::newest::Newest;
 use crate::pipeline::{Base, Cell, Parse, View};
-use crate::scan::{FoundRecord, HeldMemory, Scan, Sources, Window};
+use crate::scan::{HeldMemory, PickedRecords, Scan, Window};
 use crate::work::Work;
 use filter::{CutShort, QueryError, QueryGuard, RowValues, Stop};
 use model::{Amount, BodyPath, Field, Filter, ParseSyntax, Record, RecordField, Signal, TimeRange, Value, ValueKind};
@@ -123,10 +123,12 @@ fn count(
         let length = rest.partition_point(|found| found.source == first.source);
         let (of_source, behind) = rest.split_at(length);
         rest = behind;
-        let counted = table.count_source(fields, sources, of_source, &mut held, guard);
+        let rows: Vec<usize> = of_source.iter().map(|found| found.row).collect();
+        let picked = sources.picked(first.source, &rows, guard)?;
+        held.read_from(first.source);
+        let counted = table.count_source(fields, &picked, &rows, &mut held, guard);
         // A damaged source yields blanks, which must not be counted.
-        let batch = sources.batch(first.source, guard)?;
-        if sources.is_damaged(first.source, &batch) {
+        if sources.is_damaged(first.source, &picked.batch) {
             table.forget_pending();
         } else {
             result.records += table.settle_pending();
@@ -235,15 +237,13 @@ impl Table {
     fn count_source(
         &mut self,
         fields: &RecordFields,
-        sources: &Sources,
-        found: &[FoundRecord],
+        picked: &PickedRecords,
+        rows: &[usize],
         held: &mut HeldMemory<'_>,
         guard: &QueryGuard,
     ) -> Result<(), Stop> {
-        for found in found {
-            let batch = sources.batch(found.source, guard)?;
-            held.read_from(found.source);
-            let record = RecordColumns::from_batch(&batch).record(found.row);
+        for (index, row) in rows.iter().enumerate() {
+            let record = RecordColumns::from_batch(&picked.batch).record(picked.row(*row, index));
             self.record += 1;
             fields.for_each(&record, guard, &mut |field, value| self.note(field, value, held))?;
             self.pending_records += 1;

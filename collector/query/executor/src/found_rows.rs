@@ -3,8 +3,9 @@
 //! They are the newest, so they are in few row groups, some thousands of records apart. Only these records are read
 //! from a row group, all at once.
 
+use crate::limits::PICKED_GROUPS_MAX;
 use crate::scan::{FoundRecord, PickedRecords, Sources};
-use engine::Batch;
+use engine::{Batch, StoredGroup};
 use filter::limits::OPEN_GROUPS_MAX;
 use filter::{QueryGuard, Stop};
 use std::collections::HashMap;
@@ -35,7 +36,6 @@ impl<'s> FoundRows<'s> {
 
     /// The batch with a found record, and the record's number in it.
     pub(crate) fn open(&mut self, found: &FoundRecord, guard: &QueryGuard) -> Result<(Arc<Batch>, usize), Stop> {
-        let rows = &self.rows[&found.source];
         let index = self.picked.iter().position(|(source, _)| *source == found.source);
         match index {
             Some(index) => {
@@ -43,9 +43,8 @@ impl<'s> FoundRows<'s> {
                 self.picked.push(last);
             }
             None => {
-                if self.picked.len() >= OPEN_GROUPS_MAX {
-                    self.picked.remove(0);
-                }
+                self.make_room();
+                let rows = &self.rows[&found.source];
                 let picked = self.sources.picked(found.source, rows, guard).or_else(|_| {
                     self.picked.clear();
                     self.sources.picked(found.source, rows, guard)
@@ -54,8 +53,22 @@ impl<'s> FoundRows<'s> {
             }
         }
         let (_, picked) = self.picked.last().expect("one was pushed");
-        let index = rows.binary_search(&found.row).expect("it was noted when it was found");
+        let index = self.rows[&found.source].binary_search(&found.row).expect("it was noted when it was found");
         Ok((picked.batch.clone(), picked.row(found.row, index)))
+    }
+
+    /// Prepares for one more source. Neighbours in time are spread over all row groups of a stripe, which must stay open.
+    fn make_room(&mut self) {
+        let mut open_max = OPEN_GROUPS_MAX;
+        for (_, picked) in &mut self.picked {
+            if picked.batch.group().is_some_and(StoredGroup::is_clustered) {
+                picked.release_pages();
+                open_max += 1;
+            }
+        }
+        if self.picked.len() >= open_max.min(PICKED_GROUPS_MAX) {
+            self.picked.remove(0);
+        }
     }
 
     /// Closes all sources except the most recently used.

@@ -18,8 +18,14 @@ pub(crate) const RECORD_ALLOWANCE_BYTES: u64 = 16 * 1_024;
 pub(crate) const GROUP_RECORD_BYTES: u64 = 256;
 /// Extra memory for reading some records of a row group: an unpacked page of each column.
 pub(crate) const PICKED_BYTES: u64 = 1 << 20;
+/// What remains of that while another row group is read: the columns themselves, without their values.
+pub(crate) const PICKED_IDLE_BYTES: u64 = 64 << 10;
 /// The texts of a picked record are estimated at this many times the average, since records differ in length.
 pub(crate) const PICKED_SHARE: u64 = 4;
+/// Most clustered row groups whose picked records are held at once: those of a few overlapping stripes.
+pub(crate) const PICKED_GROUPS_MAX: usize = 4 * engine::limits::STRIPE_GROUPS_MAX;
+/// An export picks at most this many records at once from clustered row groups.
+pub(crate) const EXPORT_PAGE_RECORDS_MAX: usize = 8_192;
 /// The cost of consulting a row group's index, in the units of [`filter::QueryGuard::spend`].
 pub(crate) const WORK_PER_GROUP: usize = 4 * 1_024;
 
@@ -33,6 +39,16 @@ pub const ENTRY_BYTES: u64 = 96;
 /// A search for the oldest lines reads the first 32,768th of its range, then the first 4,096th, and so on. Reading each
 /// share again adds a seventh to the work.
 pub(crate) const FORWARD_SHARES: [u32; 6] = [32_768, 4_096, 512, 64, 8, 1];
+/// When exact figures do not fit the memory, a group with more numbers than this gets a sketch for its quantile.
+pub(crate) const EXACT_NUMBERS_MAX: usize = 512;
+/// Likewise for a group with more distinct values than this. They then take about as much memory as the sketch.
+pub(crate) const EXACT_DISTINCT_MAX: usize = 1_500;
+/// When the values of `top` do not fit, each worker counts at most this many at a time, which fit the L2 cache.
+pub(crate) const FREQUENT_VALUES_MAX: usize = 14_000;
+/// They also take at most this fraction of the free memory.
+pub(crate) const FREQUENT_SHARE_OF_MEMORY: u64 = 16;
+/// This many values more than the wanted ones are then counted again, exactly.
+pub(crate) const SPARE_CANDIDATES: usize = 1_000;
 /// Patterns returned when the pipe names no number.
 pub(crate) const PATTERNS_DEFAULT: usize = 100;
 /// With up to this many buckets, the trends of all patterns are counted in one pass. With more, they would take too

@@ -178,7 +178,7 @@ impl CountedGroups {
         })
     }
 
-    /// The records by time, oldest first.
+    /// The records by time. Slots of different row groups may overlap.
     pub(crate) fn slots(&self) -> Box<dyn Iterator<Item = CountedSlot<'_>> + '_> {
         match &self.rows {
             CountedRows::Stored(rollup, pieces) => {

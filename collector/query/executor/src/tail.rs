@@ -5,6 +5,7 @@
 //! follow, the older records are left out and counted.
 
 use crate::arrivals::ArrivalCursor;
+use crate::found_rows::FoundRows;
 use crate::limits::FOUND_PER_RESERVATION;
 use crate::result::ResultMemory;
 use crate::scan::{
@@ -149,8 +150,11 @@ fn materialise(
     }
     let start = next.clone();
     let mut has_more = backlog.len() > records_max;
-    for FoundRecord { position, source, row } in backlog.iter().copied().take(records_max) {
-        let batch = sources.batch(source, guard)?;
+    let first = &backlog[..backlog.len().min(records_max)];
+    let mut rows = FoundRows::new(sources, first);
+    for found in first {
+        let FoundRecord { position, source, .. } = *found;
+        let (batch, row) = rows.open(found, guard)?;
         let columns = RecordColumns::from_batch(&batch);
         match memory.expect(&columns, row, guard) {
             Err(Stop::OUT_OF_MEMORY) => {

@@ -10,6 +10,7 @@ pub(crate) mod fixture;
 mod histograms;
 mod hostile;
 mod language_page;
+mod mixed_fleet;
 mod pace;
 mod results;
 mod sample_part;

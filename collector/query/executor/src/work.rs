@@ -16,7 +16,7 @@ pub struct Work {
     pub groups: u64,
     /// Row groups pruned by their times or sequences.
     pub groups_outside: u64,
-    /// Row groups pruned by the words and letters in their index.
+    /// Row groups pruned by the words, letters, streams and field names in their index.
     pub groups_without_words: u64,
     /// Row groups answered from rollups or summaries, without reading a record.
     pub groups_counted: u64,

@@ -9,11 +9,12 @@ use super::bitmap::RowBitmap;
 use super::slice::Slice;
 use super::stream::stream;
 use super::value_test::{
-    ValueTest, equal_strings, none_passes, scalars_that_pass, stored_passes, typed_strings_that_pass, value_passes,
+    ValueTest, any_passes, equal_strings, none_passes, scalars_that_pass, stored_passes, typed_strings_that_pass,
+    value_passes,
 };
 use crate::guard::{QueryGuard, Stop};
 use engine::{AttributeColumn, Batch, KeyLocation, RestColumn};
-use model::{AttributeScope, Value, ValueKind, path};
+use model::{AttributeScope, Stream, Value, ValueKind, path};
 
 /// The candidates that have the attribute, and one of whose values passes.
 pub(crate) fn attribute(
@@ -122,23 +123,20 @@ fn in_streams(
     candidates: RowBitmap,
     guard: &QueryGuard,
 ) -> Result<RowBitmap, Stop> {
-    stream(slice, candidates, guard, |stream| match stream.attribute(key) {
-        Some(_) => any_passes(test, stream.attribute_values(key), guard),
-        None => any_passes(test, stream.values_at(key), guard),
-    })
+    stream(slice, candidates, guard, |stream| inherited_passes(key, test, stream, guard))
 }
 
-fn any_passes<'v>(
+/// Whether the attribute that a record inherits from its stream passes.
+pub(super) fn inherited_passes(
+    key: &str,
     test: &impl ValueTest,
-    values: impl IntoIterator<Item = &'v Value>,
+    stream: &Stream,
     guard: &QueryGuard,
 ) -> Result<bool, Stop> {
-    for value in values {
-        if value_passes(test, value, guard)? {
-            return Ok(true);
-        }
+    match stream.attribute(key) {
+        Some(_) => any_passes(test, stream.attribute_values(key), guard),
+        None => any_passes(test, stream.values_at(key), guard),
     }
-    Ok(false)
 }
 
 pub(super) fn in_column(

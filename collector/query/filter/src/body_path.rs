@@ -1,20 +1,22 @@
 //! `body.key`: a field within a structured body.
 //!
 //! `model`'s `filter/body_path.rs` defines which bodies have fields and what a path names. Parts have most fields in
-//! columns. Elsewhere a body is read for one path, in one pass and without building a tree: [`json`] and [`logfmt`]
+//! columns, and the head has an index of them.
+//! Elsewhere a body is read for one path, in one pass and without building a tree: [`json`] and [`logfmt`]
 //! return the pieces of text that are the field's values. It has several where a key is repeated.
 
 mod json;
 
 use super::attribute::in_column;
 use super::bitmap::RowBitmap;
+use super::memo::Memo;
 use super::number::Number;
 use super::slice::Slice;
-use super::value_test::{ValueTest, stored_passes, value_passes};
+use super::value_test::{ValueTest, WORK_PER_VALUE, stored_passes, typed_strings_that_pass, value_passes};
 use crate::guard::{QueryGuard, Stop};
 use arrow_buffer::BooleanBuffer;
 use engine::limits::ATTRIBUTE_COLUMNS_MAX;
-use engine::{BodyField, BodyKind, BodySource};
+use engine::{AttributeColumn, BodyField, BodyKind, BodySource, FieldColumn, Scalar};
 use json::{JsonValue, Syntax};
 use memchr::{memchr, memmem};
 use model::json::{WHITE, build, number, whole};
@@ -36,13 +38,19 @@ pub(crate) fn body_path(
     if columns.signal() == Signal::Spans {
         return Ok(RowBitmap::EMPTY);
     }
+    guard.spend(columns.batch().body_field_work(path.as_str()))?;
     let field = columns.batch().body_field(path.as_str());
-    let mut passed = RowBitmap::EMPTY;
-    for column in field.column_numbers() {
-        passed = passed.or(in_body_column(*column, test, slice, candidates, guard)?);
+    let mut passed = in_indexed_scalars(&field, test, slice, candidates, guard)?;
+    for column in field.columns() {
+        let here = covered(column, slice, candidates);
+        if !here.is_empty() {
+            passed = passed.or(in_body_column(column.number, test, slice, here, guard)?);
+        }
     }
-    guard.spend(field.work())?;
-    let others = candidates.and(slice.mask(field.others()));
+    for column in field.json_columns() {
+        passed = passed.or(in_json_column(column, test, slice, candidates, guard)?);
+    }
+    let others = field.unparsed().map_or(RowBitmap::EMPTY, |rows| candidates.and(slice.mask(&rows)));
     if others.is_empty() {
         return Ok(passed);
     }
@@ -61,13 +69,92 @@ pub(crate) fn body_path(
                 line_passes(&path, test, columns.body_kind(start + row), text, guard)
             }
             BodySource::Line(line) => line_passes(&path, test, ValueKind::Str, line, guard),
-            BodySource::Json(text) => {
-                guard.spend(WORK_PER_BODY)?;
-                json::checked(text).map_or(Ok(false), |found| json_passes(test, found, Syntax::Json, guard))
-            }
+            BodySource::Json(text) => JsonTest(test).guarded_text(text, guard),
         })
     })?;
     Ok(passed.or(others))
+}
+
+/// The candidates whose value in a column, if they have one, belongs to the field.
+fn covered(column: &FieldColumn, slice: Slice<'_>, candidates: RowBitmap) -> RowBitmap {
+    column.rows.as_ref().map_or(candidates, |rows| candidates.and(slice.mask(rows)))
+}
+
+/// The candidates in the head whose string, number or bool passes.
+fn in_indexed_scalars(
+    field: &BodyField<'_>,
+    test: &impl ValueTest,
+    slice: Slice<'_>,
+    candidates: RowBitmap,
+    guard: &QueryGuard,
+) -> Result<RowBitmap, Stop> {
+    let start = slice.rows().start;
+    let span = candidates.span();
+    let mut passed = RowBitmap::EMPTY;
+    for (row, scalar) in field.scalars(start + span.start..start + span.end) {
+        if !candidates.has(row - start) {
+            continue;
+        }
+        guard.spend(WORK_PER_VALUE)?;
+        let passes = match scalar {
+            Scalar::Str(text) => {
+                guard.spend(text.len())?;
+                test.guarded_text(text, guard)?
+            }
+            Scalar::Bool(flag) => test.bool(flag),
+            Scalar::Int(number) => test.int(number),
+            Scalar::Double(number) => test.double(number),
+        };
+        if passes {
+            passed.set(row - start);
+        }
+    }
+    Ok(passed)
+}
+
+/// The candidates whose value in a column of JSON passes. Each distinct text is parsed once.
+fn in_json_column(
+    column: &FieldColumn,
+    test: &impl ValueTest,
+    slice: Slice<'_>,
+    candidates: RowBitmap,
+    guard: &QueryGuard,
+) -> Result<RowBitmap, Stop> {
+    let here = covered(column, slice, candidates);
+    if here.is_empty() {
+        return Ok(here);
+    }
+    let values = slice.columns().batch().shredded().map(|lines| lines.values(column.number));
+    let Some(AttributeColumn::Str(texts)) = values else { return Ok(RowBitmap::EMPTY) };
+    typed_strings_that_pass(&JsonTest(test), texts, slice, here.and(slice.valid(texts.nulls())), guard)
+}
+
+/// Applies a test to the value that a string of JSON stands for.
+struct JsonTest<'t, T>(&'t T);
+
+impl<T: ValueTest> ValueTest for JsonTest<'_, T> {
+    fn text(&self, _text: &str) -> bool {
+        unreachable!("JSON may be long, so it is tested with a guard")
+    }
+
+    fn guarded_text(&self, text: &str, guard: &QueryGuard) -> Result<bool, Stop> {
+        guard.spend(WORK_PER_BODY + text.len())?;
+        if let Some(list) = json::plain_list(text) {
+            // Such a list spells its strings as they are.
+            if let Some([wanted]) = self.0.only_texts()
+                && !list.contains(&**wanted)
+                && is_plain_string(wanted)
+            {
+                return Ok(false);
+            }
+            return self.0.structured(&list, guard);
+        }
+        json::checked(text).map_or(Ok(false), |found| json_passes(self.0, found, Syntax::Json, guard))
+    }
+
+    fn memo(&self) -> Option<&Memo> {
+        self.0.memo()
+    }
 }
 
 /// The candidates whose value in a typed column of shredded lines passes.
@@ -131,7 +218,7 @@ fn line_passes(
     Ok(false)
 }
 
-/// Like [`values_at_path`], for the body of one of [`BodyField::others`]. May load columns.
+/// Like [`values_at_path`], for a record that [needs parsing](BodyField::needs_parsing). May load columns.
 pub fn other_body_values(field: &BodyField<'_>, path: &BodyPath, row: usize) -> Vec<Value> {
     let columns = RecordColumns::from_batch(field.batch());
     field.with_source(row, |source| match source {
@@ -261,10 +348,7 @@ fn json_passes(test: &impl ValueTest, found: JsonValue<'_>, syntax: Syntax, guar
             guard.spend(text.len())?;
             let kind = if text.starts_with('[') { ValueKind::Array } else { ValueKind::Map };
             match syntax {
-                Syntax::Json => {
-                    let text_form = build(text).map(|value| value.to_string()).unwrap_or_default();
-                    return stored_passes(test, kind, &text_form, guard);
-                }
+                Syntax::Json => return stored_passes(test, kind, &json::text_form(text), guard),
                 Syntax::TextForm if text.starts_with("{\"$bytes\":") => test.bytes(text, guard)?,
                 Syntax::TextForm if text.starts_with("{\"$double\":") => {
                     // The three doubles that JSON cannot express.

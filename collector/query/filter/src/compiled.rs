@@ -8,6 +8,7 @@ use super::equals::EqualsTest;
 use super::exists::ExistsTest;
 use super::field::field;
 use super::index::{IndexTest, SharedVerdicts};
+use super::inventory;
 use super::ip_range::{InTextTest, WholeValueTest};
 use super::level::BySeverity;
 use super::one_of::OneOfTest;
@@ -87,7 +88,8 @@ impl CompiledFilter {
 
     /// False when no record of a row group matches, as far as its index can tell.
     pub fn may_match(&self, group: &StoredGroup, guard: &QueryGuard) -> bool {
-        self.root.may_match(group, guard)
+        // An inventory is far smaller than the words of a row group.
+        inventory::may_match(&self.root, group, guard) && self.root.may_match(group, guard)
     }
 
     /// Words that occur somewhere in every matching record. None if that is not obvious.

@@ -30,6 +30,7 @@ mod field;
 mod guard;
 mod id;
 mod index;
+mod inventory;
 mod ip_range;
 mod level;
 pub mod limits;

@@ -5,7 +5,7 @@ use super::compare::holds;
 use super::compile::compile;
 use super::compiled::{Condition, Node};
 use super::exists::ExistsTest;
-use super::value_test::{ValueTest, WORK_PER_VALUE, value_passes};
+use super::value_test::{WORK_PER_VALUE, any_passes};
 use crate::error::QueryError;
 use crate::guard::{QueryGuard, Stop};
 use basics::Timestamp;
@@ -121,13 +121,4 @@ fn condition_matches(condition: &Condition, row: &dyn RowValues, guard: &QueryGu
 /// Returns the length of a binary value, and 0 for any other.
 fn binary_length(value: &Value) -> usize {
     if let Value::Bytes(bytes) = value { bytes.len() } else { 0 }
-}
-
-fn any_passes(test: &impl ValueTest, values: &[Value], guard: &QueryGuard) -> Result<bool, Stop> {
-    for value in values {
-        if value_passes(test, value, guard)? {
-            return Ok(true);
-        }
-    }
-    Ok(false)
 }

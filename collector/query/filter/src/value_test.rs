@@ -8,7 +8,7 @@ use super::slice::Slice;
 use crate::guard::{QueryGuard, Stop};
 use arrow_array::{Array, StringArray};
 use engine::{StringColumn, Strings, Texts};
-use model::{Value, ValueKind};
+use model::{Value, ValueKind, json};
 
 /// An operator with its right-hand side. It is never applied to absent fields. A value fails unless the operator
 /// implements the method for its type.
@@ -254,12 +254,35 @@ pub(crate) fn stored_passes(
 
 /// Whether a text form is that of an array with a string, a number or a bool that passes.
 pub(crate) fn element_passes(test: &impl ValueTest, text_form: &str, guard: &QueryGuard) -> Result<bool, Stop> {
-    let Some(Value::Array(elements)) = text_form.starts_with('[').then(|| Value::parse_text_form(text_form)).flatten()
-    else {
-        return Ok(false);
-    };
-    for element in elements.iter().filter(|element| element.is_scalar()) {
-        if value_passes(test, element, guard)? {
+    let mut result = Ok(false);
+    let walked = json::elements(text_form, &mut |element| {
+        if result != Ok(false) {
+            return;
+        }
+        result = match json::string(element) {
+            Some(text) => stored_passes(test, ValueKind::Str, &json::unescaped(text), guard),
+            None => {
+                let scalar = Value::parse_text_form(element).filter(Value::is_scalar);
+                scalar.map_or(Ok(false), |scalar| value_passes(test, &scalar, guard))
+            }
+        };
+    });
+    if walked.is_some() || result != Ok(false) || !text_form.starts_with('[') {
+        return result;
+    }
+    // An attribute may be nested more deeply than the JSON of a body.
+    let Some(Value::Array(elements)) = Value::parse_text_form(text_form) else { return Ok(false) };
+    any_passes(test, elements.iter().filter(|element| element.is_scalar()), guard)
+}
+
+/// Whether one of the values passes.
+pub(crate) fn any_passes<'v>(
+    test: &impl ValueTest,
+    values: impl IntoIterator<Item = &'v Value>,
+    guard: &QueryGuard,
+) -> Result<bool, Stop> {
+    for value in values {
+        if value_passes(test, value, guard)? {
             return Ok(true);
         }
     }

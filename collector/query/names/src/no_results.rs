@@ -408,7 +408,10 @@ struct Sample<'a> {
 
 impl Accumulator for Sample<'_> {
     fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
-        for row in matches.rows_backwards().take(NEAR_SAMPLE_RECORDS - self.records) {
+        // The row groups of a stripe each have other services, so the sample is spread over all of them.
+        let is_clustered = matches.columns().group().is_some_and(engine::StoredGroup::is_clustered);
+        let step = if is_clustered { engine::limits::STRIPE_GROUPS_MAX } else { 1 };
+        for row in matches.rows_backwards().step_by(step).take(NEAR_SAMPLE_RECORDS - self.records) {
             let record = matches.columns().record(row)?;
             for ((_, searched), words) in self.searched.iter().zip(&mut self.words) {
                 held.take(note_words(&record, searched, words, guard)?)?;

@@ -10,6 +10,7 @@ pub(crate) mod batch;
 pub(crate) mod hidden;
 pub(crate) mod layout;
 pub mod manifest;
+pub(crate) mod name_set;
 pub(crate) mod overhang;
 pub(crate) mod part;
 pub(crate) mod part_format;

@@ -40,10 +40,29 @@ pub(crate) const WORK_SHARE_OF_BUDGET: u64 = 3;
 /// In a part, a key gets a column when at least one in this many records has it. An empty value costs next to nothing on
 /// disk; what a column costs is its entry in the footer, once for each row group.
 pub const PART_RECORDS_PER_VALUE_MAX: usize = 64;
-/// Most pairs of a body's field and type with a column of their own; the others stay in the skeletons.
+/// Most columns for the fields of bodies. Further values of a line stay in its skeleton.
 pub(crate) const BODY_COLUMNS_MAX: usize = 128;
-/// A field of bodies gets a column when at least one in this many records has it.
+/// Most of these columns that a seal gives to one path each. The others are left for sharing.
+pub(crate) const NAMED_COLUMNS_MAX: usize = 96;
+/// A field of bodies gets its own column when at least one in this many records has it, and such fields are few.
 pub(crate) const LINES_PER_VALUE_MAX: u64 = 512;
+/// Up to this many fields count as few. Logs with more rare fields than this are clustered by service.
+pub(crate) const FEW_FIELDS_MAX: usize = 64;
+/// Among many fields, one gets its own column when at least one in this many lines with fields has it.
+pub(crate) const LINES_PER_COMMON_VALUE_MAX: u64 = 12;
+/// So does a field with this fraction of the bytes of all values, such as a stack trace.
+pub(crate) const LARGE_FIELD_SHARE: u64 = 64;
+/// The rare fields of one type are spread over this many shared columns, unless a line has more of them.
+pub(crate) const SHARED_COLUMNS_PER_KIND: usize = 8;
+/// Most names of rare fields, and of rare attributes, that the index lists for a row group. With more, it may have any.
+pub(crate) const LISTED_NAMES_MAX: usize = 4_096;
+/// Most row groups that are clustered together. A search for the newest records opens all of them.
+pub const STRIPE_GROUPS_MAX: usize = 24;
+/// A merge clusters the records of a part again if it has fewer row groups than this.
+pub(crate) const STRIPE_GROUPS_MIN: usize = 4;
+/// A batch of the head with more text in its bodies gets no index of fields, because a query cannot stop while it
+/// builds one.
+pub(crate) const INDEXED_BODY_BYTES_MAX: usize = 2 << 20;
 /// A reader of shredded lines may hold their text this many times: in columns, with escapes resolved, rendered page by
 /// page, and rendered as one column.
 pub(crate) const SHREDDED_TEXT_COPIES: u64 = 4;

@@ -6,7 +6,7 @@
 //! Always true:
 //! - attributes and fields of bodies are text, so no value is lost, and no sender can change the type of a column;
 //! - columns of files are selected by position, because DuckDB ignores the case of their names;
-//! - the expression of a field never renders the line, which would read all columns.
+//! - the expression of a field never renders the whole line, which would read all columns.
 //!
 //! Start at [`sql_view`].
 
@@ -89,7 +89,7 @@ pub fn sql_view(
         let omitted =
             if fields.is_complete() { "" } else { "-- Some rare fields have no column; add them with --field.\n" };
         let stored = stored(&schemas, &fields);
-        let live = live(files, &fields);
+        let live = live(files, &schemas, &fields);
         let columns = columns(signal, &schemas, &fields);
         Ok(format!(
             "{summary}\n{omitted}CREATE OR REPLACE VIEW {view} AS\nWITH stored AS (\n    {stored}\n), live AS (\n    {live}\n)\n\
@@ -117,10 +117,11 @@ fn stored(schemas: &Schemas, fields: &Fields) -> String {
     selects.join("\n    UNION ALL BY NAME\n    ")
 }
 
-fn live(files: &TenantFiles, fields: &Fields) -> String {
+fn live(files: &TenantFiles, schemas: &Schemas, fields: &Fields) -> String {
     let written: String =
         fields.columns().filter_map(StoredColumn::written).map(|column| format!(",\n        {column}")).collect();
-    let mut select = format!("SELECT *{written}\n    FROM stored");
+    let shared_line = shared_line(schemas, fields);
+    let mut select = format!("SELECT *{written},\n        {shared_line} AS shared_line\n    FROM stored");
     if !files.hidden.is_empty() {
         // One string is parsed much faster than a million numbers.
         let deleted = files.hidden.within(0..u64::MAX);
@@ -147,19 +148,34 @@ fn columns(signal: Signal, schemas: &Schemas, fields: &Fields) -> String {
     columns.join(",\n    ")
 }
 
-/// Renders shredded lines. The arguments of a skeleton are the `body:` columns of its own part.
+/// Renders shredded lines. The arguments of a skeleton are the `body:` and `shared:` columns of its own part.
 fn body(schemas: &Schemas, fields: &Fields) -> String {
     let mut cases = "CASE WHEN coalesce(skeleton, '') = '' THEN if(body_kind = 0, NULL, body)".to_owned();
     for (number, names) in schemas.keys().enumerate() {
         let arguments: Vec<String> = names.iter().filter_map(|name| fields.column(name)?.format_argument()).collect();
         if !arguments.is_empty() {
-            // A format string ends at a zero byte (findings/duckdb-format-stops-at-nul.sh).
-            let skeleton = format!("replace(skeleton, chr(0), '{{{}}}')", arguments.len());
-            cases += &format!(
-                "\n        WHEN schema_number = {number} THEN format({skeleton}, {}, chr(0))",
-                arguments.join(", ")
-            );
+            cases += &format_case(number, &arguments);
         }
     }
     cases + " END"
+}
+
+/// Renders shredded lines with only the values of shared columns. It is null in parts without such columns.
+fn shared_line(schemas: &Schemas, fields: &Fields) -> String {
+    let mut cases = "CASE WHEN coalesce(skeleton, '') = '' THEN NULL::VARCHAR".to_owned();
+    for (number, names) in schemas.keys().enumerate() {
+        let columns = names.iter().filter_map(|name| fields.column(name));
+        if columns.clone().any(|column| column.is_shared) {
+            let arguments: Vec<String> = columns.filter_map(StoredColumn::shared_format_argument).collect();
+            cases += &format_case(number, &arguments);
+        }
+    }
+    cases + " END"
+}
+
+/// The branch of a `CASE` that fills the skeletons of one schema.
+fn format_case(schema_number: usize, arguments: &[String]) -> String {
+    // A format string ends at a zero byte (findings/duckdb-format-stops-at-nul.sh).
+    let skeleton = format!("replace(skeleton, chr(0), '{{{}}}')", arguments.len());
+    format!("\n        WHEN schema_number = {schema_number} THEN format({skeleton}, {}, chr(0))", arguments.join(", "))
 }

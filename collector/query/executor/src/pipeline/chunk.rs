@@ -165,7 +165,7 @@ impl<'a> ChunkReader<'a> {
         let rows = &chunk.rows;
         for field in self.fields {
             if let Field::BodyPath(path) = field {
-                guard.spend(columns.batch().body_field(path.as_str()).work())?;
+                guard.spend(columns.batch().body_field_work(path.as_str()))?;
             }
             let column = match parsed.iter().find(|(made, _)| provides(made, field)) {
                 Some((_, column)) => column.clone().or(rows, |rows| Column::stored(columns, field, rows)),

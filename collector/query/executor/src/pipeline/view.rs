@@ -340,16 +340,14 @@ fn stored_body_values(
     path: &BodyPath,
     guard: &QueryGuard,
 ) -> Result<Vec<Value>, Stop> {
-    if columns.batch().shredded().is_none() {
-        guard.spend(columns.line(row).len())?;
-        return Ok(values_at_path(path, columns.body_kind(row), columns.line(row)));
-    }
+    guard.spend(columns.batch().body_field_work(path.as_str()))?;
     let field = columns.batch().body_field(path.as_str());
-    guard.spend(field.work())?;
-    if !field.others().value(row) {
-        return Ok(Vec::from_iter(
-            field.columns().find(|column| column.is_present(row)).map(|column| column.value(row)),
-        ));
+    if !field.needs_parsing(row) {
+        let value = field.scalar(row);
+        if let Some(Value::Str(text)) = &value {
+            guard.spend(text.len())?;
+        }
+        return Ok(Vec::from_iter(value));
     }
     guard.spend(field.with_source(row, |source| match source {
         BodySource::Body => columns.line(row).len(),
@@ -548,16 +546,11 @@ pub(crate) fn load_field(columns: RecordColumns<'_>, field: &Field) {
         Field::Time => {
             batch.times();
         }
-        Field::BodyPath(path) => {
-            let field = batch.body_field(path.as_str());
-            field.columns().for_each(drop);
+        Field::BodyPath(path) if batch.shredded().is_some() => {
+            batch.body_field(path.as_str()).load();
             columns.body_kinds();
-            match batch.shredded() {
-                Some(lines) => field.load_others(lines),
-                None => load_field(columns, &Field::Body),
-            }
         }
-        Field::Body | Field::Record(RecordField::Name) => {
+        Field::BodyPath(_) | Field::Body | Field::Record(RecordField::Name) => {
             columns.body();
             columns.body_kinds();
         }

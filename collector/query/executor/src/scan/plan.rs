@@ -7,13 +7,15 @@
 //! A row group of a part is not sorted. Until it is opened it counts as unread up to its newest time; after that, each
 //! of its slices does up to its own newest record. The records of a database that were not fetched yet count as unread up to the oldest
 //! one that was.
+//!
+//! The row groups of a clustered part overlap too much to stay open together. So each is read to its end once it is opened.
 
 use super::fetched::NewPage;
 use super::sources::Sources;
 use crate::limits::WORK_PER_GROUP;
 use crate::sequences::{Sequences, may_exceed};
 use basics::Timestamp;
-use engine::Batch;
+use engine::{Batch, StoredGroup};
 use filter::{CompiledFilter, QueryGuard, RowBitmap, Slice, Stop};
 use model::{CollectorId, RecordPosition, TimeRange};
 use record_store::RecordColumns;
@@ -36,7 +38,7 @@ pub struct Window {
 }
 
 /// Conditions on the sequences of records. They do not apply to a collector that they do not list.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct ArrivalBounds {
     /// Only records of a higher sequence are inside.
     pub(crate) after: Sequences,
@@ -185,6 +187,10 @@ impl Window {
     }
 }
 
+fn is_clustered(batch: &Batch) -> bool {
+    batch.group().is_some_and(StoredGroup::is_clustered)
+}
+
 /// The first record of a sorted batch at or after the position.
 fn first_row_from(batch: &Batch, position: RecordPosition) -> usize {
     let times = batch.times();
@@ -298,7 +304,16 @@ impl<'s> ReadPlan<'s> {
             {
                 start = start.max(first_row_from(&batch, floor)).min(unread.end - 1);
             }
-            let candidates = self.candidates(&batch, start..unread.end);
+            let mut candidates = self.candidates(&batch, start..unread.end);
+            if let Some(floor) = floor
+                && is_clustered(&batch)
+                && floor.time > batch.time_range().start
+            {
+                let times = &batch.times()[start..unread.end];
+                let newer = candidates.retain(|row| times[row] >= floor.time.0);
+                self.has_passed_over |= newer != candidates;
+                candidates = newer;
+            }
             return Ok(Some(NextSlice { source: unread.source, batch, start, end: unread.end, candidates }));
         }
     }
@@ -358,7 +373,7 @@ impl<'s> ReadPlan<'s> {
     /// Takes a row group apart into slices. Those without a record inside the window are left out.
     fn open(&mut self, batch: &Batch) {
         let Some(unread) = self.unread.pop() else { return };
-        if !self.is_ordered {
+        if !self.is_ordered || is_clustered(batch) {
             let slices = (0..unread.end).step_by(self.slice_records).map(|start| {
                 let end = unread.end.min(start + self.slice_records);
                 Unread { start, end, is_closed: false, ..unread.clone() }

@@ -7,7 +7,8 @@
 use super::fetched::{FetchedPages, NewPage, UNREACHABLE};
 use super::plan::{ArrivalBounds, Window};
 use crate::limits::{
-    COUNTS_BYTES_MAX, COUNTS_MEMORY_PER_BYTE, GROUP_RECORD_BYTES, PICKED_BYTES, PICKED_SHARE, PREFETCHED_PARTS,
+    COUNTS_BYTES_MAX, COUNTS_MEMORY_PER_BYTE, GROUP_RECORD_BYTES, PICKED_BYTES, PICKED_IDLE_BYTES, PICKED_SHARE,
+    PREFETCHED_PARTS,
 };
 use crate::work::Work;
 use basics::{ErrorClass, Reservation};
@@ -146,10 +147,19 @@ impl ListedGroups<'_> {
 pub(crate) struct PickedRecords {
     pub(crate) batch: Arc<Batch>,
     is_whole: bool,
-    _memory: Option<Reservation>,
+    memory: Option<Reservation>,
+    /// Its memory without unpacked pages.
+    idle_bytes: u64,
 }
 
 impl PickedRecords {
+    /// Releases the memory for unpacked pages. One thread unpacks one page at a time, so one such reservation is enough.
+    pub(crate) fn release_pages(&mut self) {
+        if let Some(memory) = &mut self.memory {
+            memory.shrink_to(self.idle_bytes);
+        }
+    }
+
     /// The index in the batch of the source's record `row`, which was picked as number `index`.
     pub(crate) fn row(&self, row: usize, index: usize) -> usize {
         if self.is_whole { row } else { index }
@@ -335,17 +345,23 @@ impl Sources {
             let batch = self.batch(source, guard)?;
             // The caller may keep a fetched batch after its page was closed.
             let memory = self.list.fetched(source).map(|_| guard.reserve(batch.memory_bytes())).transpose()?;
-            return Ok(PickedRecords { batch, is_whole: true, _memory: memory });
+            return Ok(PickedRecords { batch, is_whole: true, memory, idle_bytes: u64::MAX });
         };
         let share = rows.len() as u64 * PICKED_SHARE;
         let texts = (group.text_bytes() / group.records().max(1) as u64 * share).min(group.text_bytes());
         let whole = open_bytes(group);
-        let bytes = (PICKED_BYTES + texts + rows.len() as u64 * GROUP_RECORD_BYTES).min(whole);
+        let value_bytes = texts + rows.len() as u64 * GROUP_RECORD_BYTES;
+        let bytes = (PICKED_BYTES + value_bytes).min(whole);
         if guard.free_bytes() < bytes {
             self.close_all();
         }
         let memory = guard.reserve(bytes)?;
-        Ok(PickedRecords { batch: Arc::new(group.clone().open_only(rows)), is_whole: false, _memory: Some(memory) })
+        Ok(PickedRecords {
+            batch: Arc::new(group.clone().open_only(rows)),
+            is_whole: false,
+            memory: Some(memory),
+            idle_bytes: PICKED_IDLE_BYTES + value_bytes,
+        })
     }
 
     /// Passes the row groups of each part to `choose`, which returns, ascending, the numbers of those not to scan.

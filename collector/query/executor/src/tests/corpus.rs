@@ -17,7 +17,7 @@ fn any_bytes_in_the_files_of_a_part_are_survived() {
 
 /// The parts of the samples, each as one input.
 fn sample_seeds() -> Vec<(String, Vec<u8>)> {
-    let samples = [("part-2", "sample_2"), ("part-3", "sample_3")];
+    let samples = [("part-2", "sample_2"), ("part-3", "sample_3"), ("part-4", "sample_4")];
     samples.iter().flat_map(|(sample, name)| seeds_from_sample(sample, name)).collect()
 }
 

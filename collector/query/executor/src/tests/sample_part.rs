@@ -50,7 +50,7 @@ const QUERIES: [&str; 22] = [
 ];
 
 /// The samples, and the version of the index in each.
-const SAMPLES: [(&str, u8); 2] = [("part-2", 2), ("part-3", 2)];
+const SAMPLES: [(&str, u8); 3] = [("part-2", 2), ("part-3", 2), ("part-4", 2)];
 
 fn folder(sample: &str) -> PathBuf {
     Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/formats")).join(sample)

@@ -63,10 +63,11 @@ fn line() -> impl Strategy<Value = String> {
 }
 
 /// Parts that each draw their lines from a few of their own, and are perhaps merged: repacked, or spliced.
+/// The last lines may stay in the head.
 pub(crate) fn shredded_dataset() -> impl Strategy<Value = Dataset> {
     let body = prop_oneof![2 => line().prop_map(|line| text(&line)), 1 => generate::body()];
     let request = (vec(body, 1..6), vec((generate::log_record(), any::<Index>()), 1..14));
-    (vec(request, 1..4), any::<[bool; 2]>()).prop_map(|(requests, [is_merged, is_in_order])| {
+    (vec(request, 1..4), any::<[bool; 3]>()).prop_map(|(requests, [is_merged, is_in_order, has_head])| {
         let store = store_with_parts();
         let mut records = Vec::new();
         let count = if is_merged { 8 } else { requests.len() };
@@ -79,6 +80,9 @@ pub(crate) fn shredded_dataset() -> impl Strategy<Value = Dataset> {
                 records.push(Record { position, observed: time, body: body.get(bodies).clone(), ..record.clone() });
             }
             store.append(vec![new_logs(position, &records[first..], None)]);
+            if has_head && !is_merged && position == count as u64 {
+                break;
+            }
             assert!(store.freeze());
             store.seal().unwrap();
         }
@@ -239,7 +243,8 @@ fn lines_whose_keys_all_differ_come_back() {
 
 #[test]
 fn a_search_for_many_paths_in_skeletons_ends_at_its_deadline() {
-    let line = |number| format!(r#"{{"level":"info","a":{{"key{number}":"{}"}}}}"#, "x".repeat(1_000));
+    // The paths may lead into the list, so the index cannot rule them out.
+    let line = |number| format!(r#"{{"level":"info","a":[],"key{number}{}":1}}"#, "x".repeat(1_000));
     let snapshot = snapshot_with_part((0..100).map(line), PartSettings::SEALED);
     let query = Vec::from_iter((0..100).map(|number| format!("body.a.other{number}>1"))).join(" OR ");
     let result = search(&snapshot, &request_for(&query), &build_guard(20, 1 << 30)).unwrap();
@@ -250,13 +255,9 @@ fn a_search_for_many_paths_in_skeletons_ends_at_its_deadline() {
 fn many_sparse_fields_are_searched_within_the_smallest_budget() {
     let lines = (0..10_000).map(|number| format!(r#"{{"key{}":{number}}}"#, number % 128));
     let request = request_for("body.key7=7");
-    let snapshot = snapshot_with_part(lines.clone(), PartSettings::SEALED.fit_into(64 * MIB));
+    let snapshot = snapshot_with_part(lines, PartSettings::SEALED.fit_into(64 * MIB));
     let result = search(&snapshot, &request, &build_guard(u32::MAX.into(), 6 * MIB)).unwrap();
     assert_eq!((result.matched, result.cut_short), (1, None));
-    // The same lines in row groups of the usual size do not fit, so the smaller row groups are the reason.
-    let snapshot = snapshot_with_part(lines, PartSettings::SEALED);
-    let result = search(&snapshot, &request, &build_guard(u32::MAX.into(), 6 * MIB)).unwrap();
-    assert_eq!(result.cut_short, Some(CutShort::Memory));
 }
 
 #[test]

@@ -111,3 +111,35 @@ fn found(value: &str) -> Option<JsonValue<'_>> {
         _ => JsonValue::Number(value),
     })
 }
+
+/// Converts a valid array or object to the text form of [`Value`].
+pub(super) fn text_form(text: &str) -> Cow<'_, str> {
+    plain_list(text).unwrap_or_else(|| json::build(text).map(|value| value.to_string()).unwrap_or_default().into())
+}
+
+/// An integer of this many digits fits into 64 bits.
+const INTEGER_DIGITS_MAX: usize = 18;
+
+/// The text form of a list of integers and of strings without escapes, which differs from JSON only in spaces.
+pub(super) fn plain_list(text: &str) -> Option<Cow<'_, str>> {
+    let mut compact = String::new();
+    let mut copied = 0;
+    let mut is_quoted = false;
+    let mut digits = 0;
+    for (offset, byte) in text.strip_prefix('[')?.bytes().enumerate() {
+        match byte {
+            b'\\' | ..b' ' => return None,
+            b'"' => is_quoted = !is_quoted,
+            _ if is_quoted => {}
+            b',' | b']' => digits = 0,
+            b'0'..=b'9' if digits < INTEGER_DIGITS_MAX => digits += 1,
+            b' ' => {
+                // Offsets count from the byte after the bracket.
+                compact.push_str(&text[copied..=offset]);
+                copied = offset + 2;
+            }
+            _ => return None,
+        }
+    }
+    Some(if copied == 0 { Cow::Borrowed(text) } else { Cow::Owned(compact + &text[copied..]) })
+}

@@ -290,7 +290,11 @@ impl Accumulator for NameCounter {
     fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         self.records_left = self.records_left.saturating_sub(matches.count());
         self.count_streams_and_operations(matches, held)?;
-        let is_sampled = matches.columns().group().is_none_or(|group| group.number() % self.group_step == 0);
+        let is_sampled = matches.columns().group().is_none_or(|group| {
+            // A clustered row group may have all records of a service, so slices take turns instead.
+            let first_row = if group.is_clustered() { matches.rows().next().unwrap_or(0) } else { 0 };
+            (group.number() + first_row / guard.slice_records()).is_multiple_of(self.group_step)
+        });
         let sample = is_sampled.then_some(Sample::OneOf(self.group_step as u64));
         self.count_attributes(matches, sample, held, guard)?;
         if is_sampled {

@@ -173,6 +173,11 @@ impl Layout {
         &self.spellings
     }
 
+    /// True where messages may have fields, as those of logs do.
+    pub(crate) fn has_bodies(&self) -> bool {
+        self.message.is_some_and(|message| message.kind.is_some())
+    }
+
     /// The bodies among the own columns that `column_at` returns by index; `None` where messages have no fields.
     pub(crate) fn bodies<'a>(&self, column_at: impl Fn(usize) -> &'a dyn Array) -> Option<Bodies<'a>> {
         let message = self.message?;

@@ -6,8 +6,9 @@
 //! Always true:
 //! - bytes from the disk are verified before they are used: each column chunk and each section of the index has its own
 //!   checksum, and the tail of each file has one in the manifest;
-//! - row groups are in time order. Within a row group, records whose messages hold ids come after the others, and each
-//!   of the two sets is ordered by service and stream, which compresses better;
+//! - row groups are in time order, unless the part is clustered by service (`clustering`). Within a row group, records
+//!   whose messages hold ids come after the others, and each of the two sets is ordered by service and stream, which
+//!   compresses better;
 //! - a row group is read column by column, and only the columns that are asked for;
 //! - our own decoders (`flat_column`, `list_column`) return what the Parquet library would. Anything they do not
 //!   recognise, including damage, is left to the library;
@@ -18,6 +19,7 @@
 mod bytes_read;
 mod checksums;
 pub(crate) mod chunk_pages;
+mod clustering;
 mod column_characters;
 mod column_values;
 mod error;
@@ -27,8 +29,10 @@ mod group;
 mod group_facts;
 pub(crate) mod index_cache;
 pub(crate) mod index_file;
+mod inventory;
 mod left_out;
 mod list_column;
+mod merge_keys;
 mod merge_parts;
 pub(crate) mod open;
 pub(crate) mod pack;
@@ -71,9 +75,9 @@ pub(crate) use text_pages::{MESSAGE_PAGE_RECORDS, TextPages};
 pub use write::{PartFiles, PartSettings, WrittenPart, write_part};
 
 /// The version of the format that this program writes.
-pub(crate) const PART_FORMAT_VERSION: u32 = 3;
+pub(crate) const PART_FORMAT_VERSION: u32 = 4;
 /// The oldest program version that reads what this one writes.
-pub(crate) const PART_READER_VERSION: u32 = 3;
+pub(crate) const PART_READER_VERSION: u32 = 4;
 
 /// Name of the file with the records.
 pub(crate) const RECORDS_FILE: &str = "records.parquet";

@@ -1,30 +1,37 @@
-//! Shreds JSON and logfmt lines: their frequent fields go into typed columns, and the rest of a line is its skeleton.
+//! Shreds JSON and logfmt lines: their values go into typed columns, and the rest of a line is its skeleton.
 //!
-//! docs/formats/shredded-lines.md draws the columns. Only parts are shredded; the head keeps lines as text.
+//! A frequent field has a *named* column. Rare fields use *shared* columns, and only a line's skeleton tells which field
+//! a value there belongs to. docs/formats/shredded-lines.md draws the columns. Only parts are shredded; the head keeps
+//! lines as text, with a [`FieldIndex`].
 //!
 //! Always true:
 //! - a skeleton and its values give the line back byte for byte;
-//! - a column has a value only where [`model::BodyPath`] names that value, so a query can use it without the skeleton;
+//! - a column has a value only where [`model::BodyPath`] names that value, and no other;
 //! - in a part with skeletons, a record without one has no fields.
 //!
 //! Not done here: reading a shredded row group (`batch/shredded.rs`).
 //!
 //! Start at [`shred`].
 
+mod field_index;
 mod key;
 mod leaves;
 mod numbers;
 mod references;
+mod sample;
 mod skeleton;
 mod write;
 
-pub use key::{BodyKey, BodyKind};
-pub(crate) use key::{BodyKeyCounts, SKELETON_COLUMN, Spelling};
-pub(crate) use leaves::may_have_path;
+pub use field_index::Scalar;
+pub(crate) use field_index::{FieldIndex, IndexedField};
+pub use key::{BodyKey, BodyKind, BodyName};
+pub(crate) use key::{SKELETON_COLUMN, Spelling};
+pub(crate) use leaves::{PathMatch, find_path, is_usable_path};
 pub(crate) use numbers::{may_spell, put_double};
 pub(crate) use references::{ReferencedColumns, is_reference};
+pub(crate) use sample::LineSample;
 pub(crate) use skeleton::{Placeholder, Skeleton};
-pub(crate) use write::{Bodies, ShreddedColumns, count_keys, shred};
+pub(crate) use write::{Bodies, ShreddedColumns, shred};
 
 #[cfg(test)]
 mod tests;

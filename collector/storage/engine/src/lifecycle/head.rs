@@ -98,7 +98,7 @@ impl Head {
         let added = batch.len() as u64;
         let kept_count = batches.len() - merge_count(&batches, &batch);
         let small = batches.get(kept_count..).unwrap_or_default();
-        let batch = if small.is_empty() {
+        let mut batch = if small.is_empty() {
             batch
         } else {
             let mut parts: Vec<&Batch> = small.iter().map(|part| &**part).collect();
@@ -108,7 +108,8 @@ impl Head {
         drop(batches);
         let freed: Vec<Charge> = charges.drain(kept_count..).collect();
         self.counters.forget(&freed);
-        let charge = Charge::settle(reservation, freed, batch.memory_bytes());
+        let mut charge = Charge::settle(reservation, freed, batch.memory_bytes());
+        batch.allow_field_index(&self.layout, charge.reservation.as_mut().map(|held| held.split_off(0)));
         self.counters.count(added, &charge);
         charges.push(charge);
         tenant.publish(kept_count, Arc::new(batch));

@@ -129,9 +129,8 @@ impl PatternCounter {
         self.services.resize(batch.streams().len(), None);
         self.rows_of_service.resize(batch.streams().len(), Vec::new());
         self.recent.resize(RECENT_COUNT, 0);
-        if self.records == 0 {
-            self.start = batch.time_range().start.0;
-        }
+        let start = batch.time_range().start.0;
+        self.start = if self.records == 0 { start } else { self.start.min(start) };
         for record in 0..batch.len() {
             let service = self.service_for(batch, streams[record]);
             let row = self.row(service, severities[record], severity_texts.value(record))?;

@@ -3,7 +3,7 @@
 //! Start at [`Fields::add`], then [`Fields::values`].
 
 use super::quoting::{pointers, string};
-use engine::{BodyKey, BodyKind, LivePart, PartError};
+use engine::{BodyKey, BodyKind, BodyName, LivePart, PartError};
 use model::{Signal, path};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -31,6 +31,8 @@ pub(super) struct StoredColumn {
     pub(super) alias: String,
     /// The start of its name, such as `int` or `body:str`.
     kind: String,
+    /// It holds the values of any fields of bodies. Its `kind` is that of a named column.
+    pub(super) is_shared: bool,
 }
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -62,11 +64,17 @@ impl Fields {
 
     pub(super) fn add(&mut self, part: &LivePart, column_names: &[String]) -> Result<(), PartError> {
         for name in column_names {
+            if let Some((kind, _)) = name.strip_prefix("shared:").and_then(|rest| rest.split_once(':')) {
+                let alias = format!("c{}", self.columns.len());
+                let column = StoredColumn { alias, kind: format!("body:{kind}"), is_shared: true };
+                self.columns.entry(name.clone()).or_insert(column);
+                continue;
+            }
             let Some((kind, key)) = parse_column_name(name) else { continue };
             let locations = self.locations.entry(key).or_default();
             locations.record_count += part.entry().records;
             if !self.columns.contains_key(name) {
-                let column = StoredColumn { alias: format!("c{}", self.columns.len()), kind };
+                let column = StoredColumn { alias: format!("c{}", self.columns.len()), kind, is_shared: false };
                 locations.columns.push(column.clone());
                 self.columns.insert(name.clone(), column);
             }
@@ -88,6 +96,7 @@ impl Fields {
     /// True when every attribute, and every field with a typed column, is among [`Fields::values`].
     pub(super) fn is_complete(&self) -> bool {
         !self.has_unlisted_keys
+            && !self.columns().any(|column| column.is_shared)
             && self.locations.len() <= VIEW_FIELDS_MAX
             && self.locations.keys().all(|key| key.name().len() <= NAME_BYTES_MAX)
     }
@@ -122,7 +131,8 @@ impl Fields {
 
     /// Reads a field of a body from the text that was not shredded, and from the lists that its path leads into.
     fn unshredded_sources(&self, path: &str) -> Vec<String> {
-        let mut text = format!("outrigger_unshredded(body, skeleton, {}, {})", string(path), pointers(path));
+        let mut text =
+            format!("outrigger_unshredded(body, skeleton, shared_line, {}, {})", string(path), pointers(path));
         if let Some(alias) = self.json_alias(path) {
             // Where the column holds JSON's null, the skeleton has only a placeholder.
             text = format!("if({alias} IS NULL, {text}, NULL)");
@@ -138,7 +148,7 @@ impl Fields {
 
     /// Returns the alias of the column that holds a path of the body as JSON.
     fn json_alias(&self, path: &str) -> Option<&str> {
-        Some(&self.column(&BodyKey { path: path.into(), kind: BodyKind::Json }.column_name())?.alias)
+        Some(&self.column(&BodyKey { name: BodyName::Path(path.into()), kind: BodyKind::Json }.column_name())?.alias)
     }
 
     /// Reads an attribute from the record, the scope and the resource, in the order of a search. A dotted key may lead into a map.
@@ -189,7 +199,7 @@ fn json_source(text: &str, path: &str) -> String {
 impl StoredColumn {
     /// For strings of lines, defines the further column in which references are resolved.
     pub(super) fn written(&self) -> Option<String> {
-        let StoredColumn { alias, kind } = self;
+        let StoredColumn { alias, kind, .. } = self;
         (kind == "body:str").then(|| format!("outrigger_written({alias}, time, trace_id, span_id) AS {alias}_written"))
     }
 
@@ -199,8 +209,14 @@ impl StoredColumn {
         Some(format!("coalesce({}{suffix}, '0')", self.alias))
     }
 
+    /// Like [`StoredColumn::format_argument`], with a constant for a named column, so that it is not read.
+    pub(super) fn shared_format_argument(&self) -> Option<String> {
+        let argument = self.format_argument()?;
+        Some(if self.is_shared { argument } else { "0::DOUBLE".to_owned() })
+    }
+
     fn text(&self) -> String {
-        let StoredColumn { alias, kind } = self;
+        let StoredColumn { alias, kind, .. } = self;
         match kind.as_str() {
             "body:str" => format!("outrigger_unescaped({alias}_written)"),
             "body:json" => format!("outrigger_json({alias}, ['$'], false)"),
@@ -222,7 +238,7 @@ impl Key {
 fn parse_column_name(name: &str) -> Option<(String, Key)> {
     match name.split_once(':')? {
         ("body", rest) => {
-            Some((format!("body:{}", rest.split_once(':')?.0), Key::Body(BodyKey::from_column(name)?.path.into())))
+            Some((format!("body:{}", rest.split_once(':')?.0), Key::Body(BodyKey::from_column(name)?.path()?.into())))
         }
         (kind, key) => Some((kind.to_owned(), Key::Attribute(key.to_owned()))),
     }

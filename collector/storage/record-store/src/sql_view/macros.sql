@@ -64,15 +64,15 @@ CREATE OR REPLACE MACRO outrigger_is_logfmt(line) AS
     regexp_full_match(line, '\s*(?:' || outrigger_logfmt_pair() || '(?:[ \t]+|\s*$))+')
     AND list_sum([if(contains(pair, '='), 1, -1) FOR pair IN regexp_extract_all(line, outrigger_logfmt_pair())]) > 0;
 
--- A field that is still in a body or in its skeleton. Each placeholder is replaced with a number, so that no other column is read.
--- A field that has a placeholder would give that number, so callers try its columns first.
-CREATE OR REPLACE MACRO outrigger_unshredded(body, skeleton, path, pointers) AS
-    CASE WHEN contains(body || skeleton, split_part(path, '.', -1)) OR contains(body || skeleton, '\') THEN [
+-- A field in a body, in its skeleton or in a shared column. The placeholders of named columns become numbers, so that those are not read.
+-- A field with such a placeholder would give that number, so callers try its columns first.
+CREATE OR REPLACE MACRO outrigger_unshredded(body, skeleton, shared_line, path, pointers) AS
+    CASE WHEN contains(coalesce(shared_line, body || skeleton), split_part(path, '.', -1)) OR contains(coalesce(shared_line, body || skeleton), '\') THEN [
         CASE
             WHEN regexp_matches(line, '^\s*\{') THEN outrigger_json(line, pointers, false)
             WHEN outrigger_is_logfmt(line) THEN outrigger_logfmt(line, path)
         END
-        FOR line IN [concat(body, regexp_replace(skeleton, '(\{)\{|(\})\}|\{(\d+)[^}]*\}', '\1\2\3', 'g'))]][1]
+        FOR line IN [coalesce(shared_line, concat(body, regexp_replace(skeleton, '(\{)\{|(\})\}|\{(\d+)[^}]*\}', '\1\2\3', 'g')))]][1]
     END;
 
 -- A string of a line as it was written, with its reference to the record's time or ids resolved.

@@ -5,9 +5,9 @@
 
 use super::super::cell::CellRef;
 use super::super::view::MESSAGE;
-use super::{Column, covering_range};
+use super::{Column, covering_range, pick};
 use arrow_array::{Array, FixedSizeBinaryArray, StringArray};
-use engine::{AttributeColumn, Batch, KeyLocation, RestColumn, Strings};
+use engine::{AttributeColumn, Batch, BodyField, FieldColumn, KeyLocation, RestColumn, Scalar, ShreddedLines, Strings};
 use model::{Field, RecordField, Severity, Stream, Value, ValueKind};
 use record_store::RecordColumns;
 use std::borrow::Cow;
@@ -21,14 +21,7 @@ impl<'a> Column<'a> {
         match (field, columns.spans()) {
             (Field::Time, _) => numbers(batch.times(), rows, CellRef::Time),
             (Field::Attribute(key), _) => attribute(batch, key, rows),
-            (Field::BodyPath(path), _) => {
-                let field = batch.body_field(path.as_str());
-                // Rows outside the typed columns lack the field, have `null` there, or must be parsed.
-                let values = [MISSING, Some(CellRef::Other(&Value::Empty)), None];
-                let index = |row| if field.others().value(row) { 2 - usize::from(field.is_null(row)) } else { 0 };
-                first_present(field.columns(), rows)
-                    .or(rows, |rows| Column::coded(rows, |row| index(row) as u64, |row| values[index(row)]))
-            }
+            (Field::BodyPath(path), _) => body_field(&batch.body_field(path.as_str()), rows),
             (Field::Body | Field::Record(RecordField::Name), _) => bodies(columns, rows),
             (Field::Service, _) => stream_column(batch, rows, |stream| stream.service().map(CellRef::Str).or(MISSING)),
             (Field::ScopeName, _) => stream_column(batch, rows, |stream| nonempty(&stream.scope_name)),
@@ -57,10 +50,56 @@ impl<'a> Column<'a> {
     }
 }
 
+fn body_field<'a>(field: &BodyField<'a>, rows: &[usize]) -> Column<'a> {
+    let found = match field.batch().shredded() {
+        Some(lines) => field.columns().iter().fold(Column::constant(MISSING, rows.len()), |found, column| {
+            found.or(rows, |rows| field_column(lines, column, rows))
+        }),
+        None => indexed_scalars(field, rows),
+    };
+    if field.json_columns().is_empty() && field.unparsed().is_none() {
+        return found;
+    }
+    // The remaining rows lack the field, have `null` there, or must be parsed.
+    let values = [MISSING, Some(CellRef::Other(&Value::Empty)), None];
+    let index = |row| if field.needs_parsing(row) { 2 - usize::from(field.is_null(row)) } else { 0 };
+    found.or(rows, |rows| Column::coded(rows, |row| index(row) as u64, |row| values[index(row)]))
+}
+
+/// Reads the values of one field from a column that it may share with others.
+fn field_column<'a>(lines: ShreddedLines<'a>, stored: &FieldColumn, rows: &[usize]) -> Column<'a> {
+    let Some(covered) = &stored.rows else { return typed(lines.values(stored.number), rows) };
+    let mut column = Column::constant(MISSING, rows.len());
+    let with_value: Vec<usize> = (0..rows.len()).filter(|index| covered.value(rows[*index])).collect();
+    if !with_value.is_empty() {
+        column.set_all(&with_value, typed(lines.values(stored.number), &pick(rows, &with_value)));
+    }
+    column
+}
+
+fn indexed_scalars<'a>(field: &BodyField<'a>, rows: &[usize]) -> Column<'a> {
+    let span = covering_range(rows);
+    let mut values = vec![MISSING];
+    let mut by_row = vec![0; span.len()];
+    for (row, scalar) in field.scalars(span.clone()) {
+        by_row[row - span.start] = values.len();
+        values.push(Some(match scalar {
+            Scalar::Str(text) => CellRef::Str(text),
+            Scalar::Bool(flag) => CellRef::Bool(flag),
+            Scalar::Int(number) => CellRef::Int(number),
+            Scalar::Double(number) => CellRef::Double(number),
+        }));
+    }
+    Column { values, indexes: rows.iter().map(|row| by_row[row - span.start]).collect() }
+}
+
 fn attribute<'a>(batch: &'a Batch, key: &'a str, rows: &[usize]) -> Column<'a> {
     match batch.key_location(key) {
         Some(KeyLocation::Column(number)) => typed(batch.typed_column(number), rows),
         Some(KeyLocation::Streams) => inherited_attribute(batch, key, rows),
+        Some(KeyLocation::Anywhere) if batch.group().is_some_and(|group| !group.may_have_attribute(key)) => {
+            inherited_attribute(batch, key, rows)
+        }
         Some(KeyLocation::Anywhere) | None => first_present(batch.attribute_columns(key), rows)
             .or(rows, |rows| {
                 let rest = batch.rest();
@@ -77,7 +116,7 @@ fn inherited_attribute<'a>(batch: &'a Batch, key: &'a str, rows: &[usize]) -> Co
 
 fn rest_attribute<'a>(rest: &RestColumn<'a>, key: &str, row: usize) -> Option<CellRef<'a>> {
     match rest.entries(row).find(|entry| rest.key(*entry) == key) {
-        Some(entry) => (rest.kind(entry) == ValueKind::Str).then(|| CellRef::Str(rest.text(entry))),
+        Some(entry) => rest_scalar(rest, entry),
         None if rest.entries(row).any(|entry| {
             matches!(rest.kind(entry), ValueKind::Array | ValueKind::Map) && key.starts_with(rest.key(entry))
         }) =>
@@ -85,6 +124,20 @@ fn rest_attribute<'a>(rest: &RestColumn<'a>, key: &str, row: usize) -> Option<Ce
             None
         }
         None => MISSING,
+    }
+}
+
+fn rest_scalar<'a>(rest: &RestColumn<'a>, entry: usize) -> Option<CellRef<'a>> {
+    match rest.kind(entry) {
+        ValueKind::Str => return Some(CellRef::Str(rest.text(entry))),
+        ValueKind::Empty | ValueKind::Bytes | ValueKind::Array | ValueKind::Map => return None,
+        ValueKind::Bool | ValueKind::Int | ValueKind::Double => {}
+    }
+    match rest.value(entry) {
+        Value::Bool(flag) => Some(CellRef::Bool(flag)),
+        Value::Int(number) => Some(CellRef::Int(number)),
+        Value::Double(number) => Some(CellRef::Double(number)),
+        Value::Empty | Value::Str(_) | Value::Bytes(_) | Value::Array(_) | Value::Map(_) => None,
     }
 }
 

@@ -1,31 +1,36 @@
 //! Finds where the records of a batch have a field of their bodies, or their message.
 //!
-//! Skeletons tell that for all of their lines at once.
+//! Skeletons tell that for all of their lines at once, and a batch of the head has an index.
 
 use super::Batch;
-use super::shredded::{Renderer, ShreddedLines, put_blank};
-use crate::formats::attributes::{AttributeColumn, Strings};
-use crate::formats::shred::{BodyKind, Skeleton, may_have_path};
-use arrow_buffer::BooleanBuffer;
-use memchr::{memchr, memmem};
-use model::{LineSyntax, ValueKind, message_in_body};
-use std::cell::{OnceCell, RefCell};
+use super::field_location::{FieldColumn, FieldLocation};
+use super::shredded::{Renderer, ShreddedLines};
+use crate::formats::attributes::AttributeColumn;
+use crate::formats::shred::{BodyKind, IndexedField, Scalar, is_usable_path};
+use arrow_buffer::{BooleanBuffer, BooleanBufferBuilder};
+use model::{LineSyntax, Value, ValueKind, message_in_body};
+use std::cell::RefCell;
+use std::ops::Range;
+use std::sync::Arc;
 
-/// Where the values of `body.PATH` are.
+/// Where the values of `body.PATH` are. A record has its value in one of these places at most:
+/// [`BodyField::columns`], [`BodyField::json_columns`], [`BodyField::scalars`] or [`BodyField::unparsed`].
 #[derive(Debug)]
 pub struct BodyField<'a> {
     batch: &'a Batch,
-    path: &'a str,
-    /// The columns of the path that have values, except the one of [`BodyKind::Json`].
-    numbers: Vec<usize>,
-    json: Option<Strings<'a>>,
-    /// A bit for each column that is within the path's value, or may hold it.
-    related: u128,
-    others: OnceCell<BooleanBuffer>,
+    storage: FieldStorage<'a>,
     renderer: RefCell<Option<(Renderer<'a>, Vec<u8>)>>,
 }
 
-/// Where one of [`BodyField::others`] has its value, if it has one.
+#[derive(Debug)]
+enum FieldStorage<'a> {
+    /// Every line must be parsed.
+    Text,
+    Indexed(IndexedField<'a>),
+    Shredded(ShreddedLines<'a>, Arc<FieldLocation>),
+}
+
+/// Where a record that [needs parsing](BodyField::needs_parsing) has its value, if it has one.
 #[derive(Debug, Clone, Copy)]
 pub enum BodySource<'t> {
     /// In its body, which is stored as text.
@@ -36,36 +41,25 @@ pub enum BodySource<'t> {
     Json(&'t str),
 }
 
-const _: () = assert!(crate::limits::BODY_COLUMNS_MAX <= u128::BITS as usize);
-
 impl Batch {
-    /// Locates a field of the bodies. Its typed columns and the skeletons are not read yet.
-    pub fn body_field<'a>(&'a self, path: &'a str) -> BodyField<'a> {
-        let mut numbers = Vec::new();
-        let mut json = None;
-        let mut related = 0;
-        if let Some(lines) = self.shredded() {
-            for (number, key) in lines.keys().iter().enumerate() {
-                // A column below the path is part of an object at the path. A column above it may hold a list that the
-                // path reaches into.
-                related |= u128::from(is_within(&key.path, path) || is_within(path, &key.path)) << number;
-                if *key.path != *path || !lines.has_values(number) {
-                    continue;
-                }
-                // Values of the JSON column still need parsing, so their records count among the others.
-                match (key.kind == BodyKind::Json).then(|| lines.values(number)) {
-                    Some(AttributeColumn::Str(texts)) => json = Some(texts),
-                    _ => numbers.push(number),
-                }
-            }
-        }
-        BodyField { batch: self, path, numbers, json, related, others: OnceCell::new(), renderer: RefCell::default() }
+    /// The bytes that [`Batch::body_field`] has yet to search. A query reports them to its guard first.
+    pub fn body_field_work(&self, path: &str) -> usize {
+        self.shredded().map_or_else(|| self.unindexed_bytes(), |lines| lines.locating_work(path))
     }
-}
 
-/// Whether one dotted path lies below another.
-fn is_within(inner: &str, outer: &str) -> bool {
-    inner.strip_prefix(outer).is_some_and(|rest| rest.starts_with('.'))
+    /// Locates a field of the bodies. Its values are not read yet.
+    pub fn body_field(&self, path: &str) -> BodyField<'_> {
+        let storage = if let Some(lines) = self.shredded() {
+            FieldStorage::Shredded(lines, lines.locate(path))
+        } else if is_usable_path(path)
+            && let Some(index) = self.field_index()
+        {
+            FieldStorage::Indexed(index.field(path))
+        } else {
+            FieldStorage::Text
+        };
+        BodyField { batch: self, storage, renderer: RefCell::default() }
+    }
 }
 
 impl<'a> BodyField<'a> {
@@ -74,75 +68,114 @@ impl<'a> BodyField<'a> {
         self.batch
     }
 
-    /// The numbers of its typed columns among those of [`Batch::shredded`].
-    pub fn column_numbers(&self) -> &[usize] {
-        &self.numbers
+    /// Its columns of strings, numbers and bools among those of [`Batch::shredded`].
+    pub fn columns(&self) -> &[FieldColumn] {
+        if let FieldStorage::Shredded(_, location) = &self.storage { &location.scalars } else { &[] }
     }
 
-    /// Reads its typed columns. A record has a value in one of them at most.
-    pub fn columns(&self) -> impl Iterator<Item = AttributeColumn<'a>> {
-        self.numbers.iter().filter_map(|number| Some(self.batch.shredded()?.values(*number)))
+    /// Its columns of [`BodyKind::Json`].
+    pub fn json_columns(&self) -> &[FieldColumn] {
+        if let FieldStorage::Shredded(_, location) = &self.storage { &location.json } else { &[] }
     }
 
-    /// The records that may have a value outside these columns. Without skeletons, that is all of them.
-    pub fn others(&self) -> &BooleanBuffer {
-        self.others.get_or_init(|| match self.batch.shredded() {
-            None => BooleanBuffer::new_set(self.batch.len()),
-            Some(lines) => self.known_others(lines).unwrap_or_else(|| {
-                let others = lines.find_others(self.path, &self.numbers, self.related);
-                // This cache needs no limit: a batch belongs to one query, whose length bounds the number of paths.
-                lines.shreds.others.lock().push((self.path.into(), others.clone()));
-                others
-            }),
-        })
+    /// The strings, numbers and bools that the index of a batch of the head has for these rows, by ascending row.
+    #[inline]
+    pub fn scalars(&self, rows: Range<usize>) -> impl Iterator<Item = (usize, Scalar<'a>)> {
+        let scalars = if let FieldStorage::Indexed(field) = &self.storage { Some(field.scalars(rows)) } else { None };
+        scalars.into_iter().flatten()
     }
 
-    /// True when a column says that a record's value is JSON's `null`.
+    /// The records that may have a value in none of the other places; `None` if there are none.
+    pub fn unparsed(&self) -> Option<BooleanBuffer> {
+        let records = self.batch.len();
+        match &self.storage {
+            FieldStorage::Text => Some(BooleanBuffer::new_set(records)),
+            FieldStorage::Shredded(_, location) => location.unparsed.clone(),
+            FieldStorage::Indexed(field) => {
+                let mut others = field.others(0..records).peekable();
+                others.peek()?;
+                let mut rows = BooleanBufferBuilder::new(records);
+                rows.append_n(records, false);
+                for row in others {
+                    rows.set_bit(row, true);
+                }
+                Some(rows.finish())
+            }
+        }
+    }
+
+    /// True when a record is [unparsed](BodyField::unparsed), or has its value in a column of JSON.
+    pub fn needs_parsing(&self, row: usize) -> bool {
+        match &self.storage {
+            FieldStorage::Text => true,
+            FieldStorage::Indexed(field) => field.others(row..row + 1).next().is_some(),
+            FieldStorage::Shredded(_, location) => {
+                location.unparsed.as_ref().is_some_and(|rows| rows.value(row)) || self.json(row).is_some()
+            }
+        }
+    }
+
+    /// The value of a record that needs no parsing.
+    pub fn scalar(&self, row: usize) -> Option<Value> {
+        match &self.storage {
+            FieldStorage::Text => None,
+            FieldStorage::Indexed(field) => field.scalars(row..row + 1).next().map(|(_, scalar)| scalar.into()),
+            FieldStorage::Shredded(lines, location) => Some(column_with(*lines, &location.scalars, row)?.value(row)),
+        }
+    }
+
+    /// True when a record's value is known to be JSON's `null`.
     pub fn is_null(&self, row: usize) -> bool {
-        self.json.is_some_and(|json| json.is_valid(row) && json.value(row) == "null")
+        self.json(row) == Some("null")
     }
 
-    /// The bytes of skeletons that [`BodyField::others`] has yet to search. A query reports them to its guard first.
-    pub fn work(&self) -> usize {
-        let lines = self.batch.shredded().filter(|lines| !self.is_covered() && self.known_others(*lines).is_none());
-        lines.map_or(0, |lines| lines.skeletons().texts().value_data().len())
-    }
-
-    /// Loads what [`BodyField::with_source`] and [`ShreddedLines::line`] need for the other records.
-    pub fn load_others(&self, lines: ShreddedLines<'_>) {
-        if !self.is_covered() {
-            let related = (0..lines.keys().len()).filter(|column| self.related >> column & 1 == 1);
-            for column in related {
+    /// Loads all columns of shredded lines that its values may come from.
+    pub fn load(&self) {
+        let FieldStorage::Shredded(lines, location) = &self.storage else { return };
+        for column in location.scalars.iter().chain(&location.json) {
+            lines.values(column.number);
+        }
+        if location.unparsed.is_some() {
+            for column in (0..lines.keys().len()).filter(|column| location.related >> column & 1 == 1) {
                 lines.written(column);
             }
-            lines.skeletons();
             lines.all_kept();
         }
     }
 
-    fn is_covered(&self) -> bool {
-        self.batch.group().is_some_and(|group| group.is_covered_by(&self.numbers))
-    }
-
-    fn known_others(&self, lines: ShreddedLines<'_>) -> Option<BooleanBuffer> {
-        lines.shreds.others.lock().iter().find(|(path, _)| **path == *self.path).map(|(_, others)| others.clone())
-    }
-
-    /// Passes the source of one of the other records to `read`. May load more columns.
+    /// Passes the source of a record that needs parsing to `read`. May load more columns.
     pub fn with_source<T>(&self, row: usize, read: impl FnOnce(BodySource<'_>) -> T) -> T {
-        if let Some(json) = self.json.filter(|json| json.is_valid(row)) {
-            return read(BodySource::Json(json.value(row)));
+        if let Some(json) = self.json(row) {
+            return read(BodySource::Json(json));
         }
-        let Some(lines) = self.batch.shredded().filter(|lines| lines.is_shredded(row)) else {
+        let FieldStorage::Shredded(lines, location) = &self.storage else { return read(BodySource::Body) };
+        if !lines.is_shredded(row) {
             return read(BodySource::Body);
-        };
+        }
         let mut renderer = self.renderer.borrow_mut();
-        let (renderer, line) = renderer.get_or_insert_with(|| (Renderer::new(lines), Vec::new()));
+        let (renderer, line) = renderer.get_or_insert_with(|| (Renderer::new(*lines), Vec::new()));
         line.clear();
         // Unrelated values are left blank, so their columns are never loaded.
-        renderer.put(row, line, |column| self.related >> column & 1 == 1);
+        renderer.put(row, line, |column| location.related >> column & 1 == 1);
         read(BodySource::Line(as_text(line)))
     }
+
+    fn json(&self, row: usize) -> Option<&'a str> {
+        match &self.storage {
+            FieldStorage::Text => None,
+            FieldStorage::Indexed(field) => field.json(row),
+            FieldStorage::Shredded(lines, location) => {
+                let AttributeColumn::Str(texts) = column_with(*lines, &location.json, row)? else { return None };
+                Some(texts.value(row))
+            }
+        }
+    }
+}
+
+/// Reads the one of a field's columns that has a value for a record.
+fn column_with<'a>(lines: ShreddedLines<'a>, columns: &[FieldColumn], row: usize) -> Option<AttributeColumn<'a>> {
+    let covering = columns.iter().filter(|column| column.covers(row));
+    covering.map(|column| lines.values(column.number)).find(|values| values.is_present(row))
 }
 
 fn as_text(line: &[u8]) -> &str {
@@ -200,41 +233,6 @@ impl<'a> ShreddedLines<'a> {
         // the rules for finding a message exist only once.
         let mark = self.mark(&message_in_body(ValueKind::Str, &self.marked_line(format, None)?)?)?;
         (self.keys()[mark.column].kind == BodyKind::Str).then_some(mark.column)
-    }
-
-    fn find_others(self, path: &str, columns: &[usize], related: u128) -> BooleanBuffer {
-        let records = self.batch.len();
-        // The columns' value counts can prove that every record with fields has the path in one of them. No skeleton is
-        // read then.
-        if self.batch.group().is_some_and(|group| group.is_covered_by(columns)) {
-            return BooleanBuffer::new_unset(records);
-        }
-        // A line with the field has the path's first name in a key, unless escapes or doubled braces hide it.
-        let first_name = memmem::Finder::new(path.split(['.', '{', '}']).next().unwrap_or_default());
-        let mut skeleton = Skeleton::default();
-        // A record without fields never has the path, and a line that is stored as text always may.
-        let are_others = self.by_skeleton([false, true], |format| {
-            if first_name.find(format.as_bytes()).is_none() && memchr(b'\\', format.as_bytes()).is_none() {
-                return false;
-            }
-            self.read_skeleton(format, &mut skeleton);
-            let mut used = skeleton.placeholders.iter().map(|placeholder| placeholder.column);
-            // A column is filled only where the path is unambiguous, so these lines have no second value.
-            if used.clone().any(|column| columns.contains(&column)) {
-                return false;
-            }
-            // The path may reach into a value of a JSON column, which the skeleton does not show. Otherwise the keys in
-            // the skeleton decide.
-            used.any(|column| related >> column & 1 == 1 && self.keys()[column].kind == BodyKind::Json)
-                || may_have_path(&self.blank_line(&skeleton), path)
-        });
-        BooleanBuffer::collect_bool(records, |row| are_others[row])
-    }
-
-    fn blank_line(self, skeleton: &Skeleton) -> String {
-        let mut line = Vec::new();
-        skeleton.fill(&mut line, |placeholder, out| put_blank(&self.keys()[placeholder.column], out));
-        String::from_utf8(line).expect("a line is made of whole strings")
     }
 }
 

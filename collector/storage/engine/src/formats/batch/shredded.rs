@@ -5,6 +5,7 @@
 //!
 //! Start at [`ShreddedLines`].
 
+use super::field_location::FieldLocation;
 use super::{Batch, Columns, LoadedColumns};
 use crate::formats::attributes::{AttributeColumn, Strings, downcast};
 use crate::formats::layout::COMMON_COLUMNS;
@@ -32,8 +33,8 @@ pub(super) struct Shreds {
     /// By key: the values as the lines have them, and with their escapes resolved.
     columns: Box<[(OnceLock<ArrayRef>, OnceLock<ArrayRef>)]>,
     pages: Box<[OnceLock<StringArray>]>,
+    pub(super) locations: Mutex<Vec<(Box<str>, Arc<FieldLocation>)>>,
     /// This and the following are results of `body_field.rs`.
-    pub(super) others: Mutex<Vec<(Box<str>, BooleanBuffer)>>,
     pub(super) messages: OnceLock<Vec<(usize, BooleanBuffer)>>,
     pub(super) has_empty_body: OnceLock<bool>,
 }
@@ -59,7 +60,7 @@ impl Shreds {
             kept: OnceLock::new(),
             columns: group.body_keys().iter().map(|_| Default::default()).collect(),
             pages: vec![OnceLock::new(); group.records().div_ceil(MESSAGE_PAGE_RECORDS)].into(),
-            others: Mutex::default(),
+            locations: Mutex::default(),
             messages: OnceLock::new(),
             has_empty_body: OnceLock::new(),
         })
@@ -88,6 +89,10 @@ impl Batch {
 }
 
 impl<'a> ShreddedLines<'a> {
+    pub(super) fn group(self) -> &'a StoredGroup {
+        &self.stored.group
+    }
+
     /// The key of each column, by number.
     pub fn keys(self) -> &'a [BodyKey] {
         self.stored.group.body_keys()
@@ -177,6 +182,11 @@ impl<'a> ShreddedLines<'a> {
         let skeletons = self.skeletons();
         let formats = skeletons.texts().iter().map(Option::unwrap_or_default);
         let results: Vec<T> = formats.map(|format| if format.is_empty() { kept } else { evaluate(format) }).collect();
+        if let Strings::Distinct { numbers, .. } = skeletons
+            && numbers.null_count() == 0
+        {
+            return numbers.values().iter().map(|code| results[code.cast_unsigned() as usize]).collect();
+        }
         (0..self.batch.len())
             .map(|row| if skeletons.is_valid(row) { results[skeletons.code(row)] } else { without })
             .collect()

@@ -8,6 +8,7 @@ use crate::formats::part::error::PartError;
 use crate::formats::part::flat_column::FlatColumn;
 use crate::formats::part::group_facts::GroupFacts;
 use crate::formats::part::index_file::Section;
+use crate::formats::part::inventory::Inventory;
 use crate::formats::part::list_column::ListColumn;
 use crate::formats::part::open::{Contents, OpenFile, Ranges};
 use crate::formats::part::records_file::PackedChunk;
@@ -15,7 +16,7 @@ use crate::formats::part::rollup::KeyLocation;
 use crate::formats::part::schema::FileLayout;
 use crate::formats::part::text_pages::TextPages;
 use crate::formats::part::thrift::Unfamiliar;
-use crate::formats::shred::{BodyKey, Spelling};
+use crate::formats::shred::{BodyKey, Spelling, is_usable_path};
 use arrow_array::{
     Array, ArrayRef, BinaryArray, Int64Array, ListArray, StringArray, StructArray, TimestampNanosecondArray,
     UInt8Array, UInt32Array, new_null_array,
@@ -108,6 +109,44 @@ impl StoredGroup {
     /// Its number in the part, from 0.
     pub fn number(&self) -> usize {
         self.number
+    }
+
+    /// True when the row groups of its part each hold a few services, and overlap in time.
+    pub fn is_clustered(&self) -> bool {
+        self.contents.is_clustered
+    }
+
+    /// False when none of its streams passes the test.
+    pub fn may_have_stream(&self, test: &mut dyn FnMut(&Stream) -> bool) -> bool {
+        let streams = &self.contents.streams;
+        self.with_inventory(|inventory| inventory.streams.iter().any(|number| test(&streams[*number as usize])))
+            .unwrap_or(true)
+    }
+
+    /// False when none of its records has this attribute itself, nor a map or list that the key leads into.
+    pub fn may_have_attribute(&self, key: &str) -> bool {
+        let mut columns = (self.file_layout().first_typed()..).zip(self.contents.typed.iter());
+        columns.any(|(root, typed)| *typed.key == *key && self.value_count(root) != Some(0))
+            || self.with_inventory(|inventory| inventory.attributes.may_have(key)).unwrap_or(true)
+    }
+
+    /// False when none of its bodies has a field at this path.
+    pub fn may_have_field(&self, path: &str) -> bool {
+        self.named_columns(path).next().is_some() || self.may_have_unnamed_values(path)
+    }
+
+    /// Passes its inventory to `read`; `None` if that is missing or damaged.
+    pub(crate) fn with_inventory<T>(&self, read: impl FnOnce(&Inventory) -> T) -> Option<T> {
+        self.inventory().ok()?.as_ref().as_ref().map(read)
+    }
+
+    pub(crate) fn inventory(&self) -> Result<Arc<Option<Inventory>>, PartError> {
+        self.contents.inventory(self.number)
+    }
+
+    /// How many row groups its part has.
+    pub(crate) fn part_group_count(&self) -> usize {
+        self.contents.groups.len()
     }
 
     /// Where its part stores the values of an attribute key.
@@ -383,7 +422,8 @@ impl StoredGroup {
         if self.body_keys().is_empty() {
             return 0;
         }
-        let used = (0..self.body_keys().len()).filter(|column| self.body_value_count(*column) > 0).count();
+        let used = self.contents.used_body_columns[self.number]
+            .get_or_init(|| (0..self.body_keys().len()).filter(|column| self.body_value_count(*column) > 0).count());
         // The skeletons are one more column.
         let slot_bytes = (used + 1) * self.all_records() * size_of::<u64>();
         (crate::limits::SHREDDED_TEXT_COPIES - 1) * self.text_bytes() + slot_bytes as u64
@@ -407,10 +447,27 @@ impl StoredGroup {
         self.value_count(self.body_root(column)).unwrap_or(self.all_records() as u64)
     }
 
-    /// True when each record with fields has a value in one of these columns of one path.
-    pub(crate) fn is_covered_by(&self, columns: &[usize]) -> bool {
-        let count: Option<u64> = columns.iter().map(|column| self.value_count(self.body_root(*column))).sum();
-        count.is_some() && count == self.value_count(self.skeleton_root())
+    /// The named columns of a path that have values.
+    pub(crate) fn named_columns(&self, path: &str) -> impl Iterator<Item = usize> {
+        let keys = self.body_keys();
+        (0..keys.len()).filter(move |column| keys[*column].path() == Some(path) && self.body_value_count(*column) > 0)
+    }
+
+    /// True when the named columns of a path have all of its values.
+    pub(crate) fn has_only_named_values(&self, path: &str) -> bool {
+        // Without an inventory, the footer can still show that every record with fields has a value there.
+        let count: Option<u64> = self.named_columns(path).map(|column| self.value_count(self.body_root(column))).sum();
+        count.is_some() && count == self.value_count(self.skeleton_root()) || !self.may_have_unnamed_values(path)
+    }
+
+    /// False when the path leads into no list.
+    pub(crate) fn may_have_list_above(&self, path: &str) -> bool {
+        !is_usable_path(path)
+            || self.with_inventory(|inventory| inventory.fields.may_have_container_of(path)).unwrap_or(true)
+    }
+
+    fn may_have_unnamed_values(&self, path: &str) -> bool {
+        !is_usable_path(path) || self.with_inventory(|inventory| inventory.fields.may_have(path)).unwrap_or(true)
     }
 
     /// How the strings of a column are spelled. Without the index, they may have escapes.

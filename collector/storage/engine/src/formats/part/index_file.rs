@@ -53,6 +53,8 @@ pub(crate) enum Section {
     SummaryTable,
     /// Which columns of a row group's shredded lines have escapes or references.
     Spellings,
+    /// The streams of a row group, and the names of its rare attributes and fields.
+    Inventory,
 }
 
 impl Section {
@@ -79,6 +81,7 @@ impl Section {
             Section::SummaryPieces => "list of summaries",
             Section::SummaryTable => "table of a summary",
             Section::Spellings => "spellings of fields",
+            Section::Inventory => "inventory of a row group",
         }
     }
 }

@@ -5,6 +5,9 @@
 //! older one. So about two row groups are open for each input whose times overlap, and about two in all when the inputs
 //! follow each other. A large row group that overlaps no other is not unpacked at all ([`spliced`]).
 //!
+//! Logs that are clustered by service need no time order. Their large row groups are copied even where they overlap, and
+//! the records of small parts are gathered into stripes.
+//!
 //! Always true:
 //! - all checksums of an input are verified before it is used, and an unreadable column ends the merge: damaged data
 //!   never ends up in a part that looks intact;
@@ -15,23 +18,24 @@
 //!
 //! Start at [`merge_parts`].
 
-use crate::formats::batch::{Batch, KeyCounts};
+use crate::formats::batch::Batch;
 use crate::formats::layout::Layout;
+use crate::formats::part::clustering::sort_by_service;
 use crate::formats::part::error::PartError;
 use crate::formats::part::gather::Gatherer;
 use crate::formats::part::group::StoredGroup;
+use crate::formats::part::inventory::Inventory;
 use crate::formats::part::left_out::DeletedRecords;
+use crate::formats::part::merge_keys::{MergeKeys, merge_keys};
 use crate::formats::part::open::Part;
-use crate::formats::part::schema::ColumnKeys;
 use crate::formats::part::selection::Selection;
-use crate::formats::part::splice::spliced;
+use crate::formats::part::splice::{SplicedGroup, spliced};
 use crate::formats::part::stream_numbers::StreamNumbers;
 use crate::formats::part::words::{LetteredShapes, WordReader};
 use crate::formats::part::write::{
-    LARGE_SHARE, NextGroup, PartSettings, PartWriter, RowAt, WrittenPart, costs, next_group,
+    LARGE_SHARE, NextGroup, PartSettings, PartWriter, RowAt, TextCosts, WrittenPart, cut, next_group,
 };
-use crate::formats::shred::{BodyKeyCounts, count_keys};
-use crate::limits::{ATTRIBUTE_COLUMNS_MAX, PART_RECORDS_PER_VALUE_MAX};
+use crate::limits::{STRIPE_GROUPS_MAX, STRIPE_GROUPS_MIN};
 use basics::{Disk, ErrorClass, error_chain};
 use std::path::Path;
 use std::sync::Arc;
@@ -93,7 +97,8 @@ pub(crate) fn merge_parts<'a>(
     }
     let mut groups = groups_in_order(inputs)?;
     groups.retain(|source| !selection.skips(&source.group));
-    let keys = column_keys(&groups, layout, selection, is_stopped)?;
+    let MergeKeys { keys, is_clustered } = merge_keys(&groups, layout, selection, settings, is_stopped)?;
+    let stripe_text_bytes = settings.group_text_bytes;
     let settings = &settings.with_body_columns(keys.body.len());
     let mut shapes = shapes(inputs, &left_out, settings.shapes)?;
     let shape_numbers = shape_numbers(inputs, &mut shapes)?;
@@ -119,18 +124,10 @@ pub(crate) fn merge_parts<'a>(
         rows: Vec::new(),
         spliced: 0,
     };
-    let mut groups = groups.into_iter().peekable();
-    while let Some(source) = groups.next() {
-        go_on(is_stopped)?;
-        let next_start = groups.peek().map(|next| next.group.time_range().start.0);
-        if merging.splice(&source, next_start, is_stopped)? {
-            continue;
-        }
-        merging.open(source)?;
-        match groups.peek() {
-            Some(next) => merging.write_full_groups(next.group.time_range().start.0, is_stopped)?,
-            None => merging.write_all(is_stopped)?,
-        }
+    if is_clustered {
+        merging.write_clustered(groups, stripe_text_bytes, is_stopped)?;
+    } else {
+        merging.write_in_time_order(groups, is_stopped)?;
     }
     let ActiveMerge { writer, streams, shapes, spliced, .. } = merging;
     let written = writer.finish(&streams, shapes.forms(), settings).map_err(MergeFailure::Output)?;
@@ -138,7 +135,7 @@ pub(crate) fn merge_parts<'a>(
     Ok(MergeOutput { written: Some(written), left_out: left_out_count, spliced })
 }
 
-fn go_on(is_stopped: &dyn Fn() -> bool) -> Result<(), MergeFailure> {
+pub(super) fn go_on(is_stopped: &dyn Fn() -> bool) -> Result<(), MergeFailure> {
     if is_stopped() { Err(MergeFailure::Stopped) } else { Ok(()) }
 }
 
@@ -166,69 +163,34 @@ fn left_out(
 }
 
 /// A row group of an input.
-struct InputGroup {
-    input: usize,
-    group: StoredGroup,
+pub(super) struct InputGroup {
+    pub(super) input: usize,
+    pub(super) group: StoredGroup,
+    pub(super) inventory: Arc<Option<Inventory>>,
 }
 
-/// The row groups of all inputs, by the time of their oldest record. They are small: nothing of them is read yet.
+impl InputGroup {
+    /// True if its lines were shredded before parts had shared columns. A merge converts them.
+    pub(super) fn has_older_format(&self) -> bool {
+        !self.group.body_keys().is_empty() && self.inventory.is_none()
+    }
+}
+
+/// The row groups of all inputs, by the time of their oldest record. They are small: no record is read yet.
 fn groups_in_order(inputs: &[&Part]) -> Result<Vec<InputGroup>, MergeFailure> {
     let mut sources = Vec::new();
     for (input, part) in inputs.iter().enumerate() {
         let groups = part.groups().map_err(|error| MergeFailure::input(input, &error))?;
-        sources.extend(groups.into_iter().map(|group| InputGroup { input, group }));
+        for group in groups {
+            let inventory = group.inventory().map_err(|error| MergeFailure::input(input, &error))?;
+            sources.push(InputGroup { input, group, inventory });
+        }
     }
     sources.sort_by_key(|source| source.group.time_range().start);
     Ok(sources)
 }
 
-/// The lines of a row group of up to this many records are parsed for their keys, if it has no columns for them.
-const TINY_GROUP_RECORDS: usize = 64;
-
-/// The keys that get columns.
-fn column_keys(
-    sources: &[InputGroup],
-    layout: &Layout,
-    selection: Selection<'_>,
-    is_stopped: &dyn Fn() -> bool,
-) -> Result<ColumnKeys, MergeFailure> {
-    let mut counts = KeyCounts::default();
-    let mut body_counts = BodyKeyCounts::default();
-    for source in sources {
-        go_on(is_stopped)?;
-        let batch = source.group.clone().open();
-        let stays = selection.staying(layout, &batch);
-        for (column, key) in source.group.body_keys().iter().enumerate() {
-            let count = match stays.as_ref().zip(batch.shredded()).map(|(stays, lines)| (stays, lines.values(column))) {
-                Some((stays, values)) => {
-                    (0..stays.len()).filter(|row| stays[*row] && values.is_present(*row)).count() as u64
-                }
-                None => source.group.body_value_count(column),
-            };
-            body_counts.add(&key.path, key.kind, count);
-        }
-        // A seal of very few lines may have seen no key twice.
-        let is_tiny = source.group.body_keys().is_empty() && batch.len() <= TINY_GROUP_RECORDS;
-        if let Some(bodies) = is_tiny.then(|| layout.bodies(|column| batch.own_column(column))).flatten() {
-            let rows = (0..batch.len()).filter(|row| stays.as_ref().is_none_or(|stays| stays[*row]));
-            for row in rows {
-                count_keys(bodies, row, &mut body_counts);
-            }
-        }
-        match stays {
-            Some(stays) => counts.add_some(&batch, &|row| stays[row]),
-            None => counts.add(&batch),
-        }
-        sound(source.input, &batch)?;
-    }
-    Ok(ColumnKeys {
-        typed: layout.spellings().keep(counts.frequent(PART_RECORDS_PER_VALUE_MAX), ATTRIBUTE_COLUMNS_MAX),
-        // A field keeps its column while there is room, since a row group that loses one must be repacked.
-        body: body_counts.frequent(u64::MAX),
-    })
-}
-
-fn sound(input: usize, batch: &Batch) -> Result<(), MergeFailure> {
+pub(super) fn sound(input: usize, batch: &Batch) -> Result<(), MergeFailure> {
     batch.damage().map_or(Ok(()), |error| Err(MergeFailure::input(input, error)))
 }
 
@@ -325,47 +287,117 @@ struct ActiveMerge<'a> {
 }
 
 impl ActiveMerge<'_> {
-    /// Copies a row group without repacking if it is large, loses no records, and overlaps nothing in time: no
-    /// pending record is newer than its start, and no unopened one (from `next_start` on) is older than its end.
-    /// Otherwise does nothing and returns false.
-    fn splice(
+    fn write_in_time_order(
         &mut self,
-        source: &InputGroup,
-        next_start: Option<i64>,
+        groups: Vec<InputGroup>,
         is_stopped: &dyn Fn() -> bool,
-    ) -> Result<bool, MergeFailure> {
-        let InputGroup { input, group } = source;
-        let is_large = is_share(group.records(), group.text_bytes(), LARGE_SHARE, self.settings);
+    ) -> Result<(), MergeFailure> {
+        let mut groups = groups.into_iter().peekable();
+        while let Some(source) = groups.next() {
+            go_on(is_stopped)?;
+            let next_start = groups.peek().map(|next| next.group.time_range().start.0);
+            if self.is_next_in_time(&source.group, next_start)
+                && let Some((group, batch)) = self.prepare_splice(&source)?
+            {
+                self.write_all(is_stopped)?;
+                self.splice(source.input, &group, batch)?;
+                continue;
+            }
+            self.open(source)?;
+            match next_start {
+                Some(start) => self.write_full_groups(start, is_stopped)?,
+                None => self.write_all(is_stopped)?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Pending records are written as a stripe once their row groups have `stripe_text_bytes` of text.
+    fn write_clustered(
+        &mut self,
+        groups: Vec<InputGroup>,
+        stripe_text_bytes: u64,
+        is_stopped: &dyn Fn() -> bool,
+    ) -> Result<(), MergeFailure> {
+        self.writer.expect_clusters();
+        for source in groups {
+            go_on(is_stopped)?;
+            let needs_clustering = source.group.part_group_count() < STRIPE_GROUPS_MIN || source.has_older_format();
+            if !needs_clustering && let Some((group, batch)) = self.prepare_splice(&source)? {
+                if self.is_pending_share(WAITING_SHARE) {
+                    self.write_stripe(is_stopped)?;
+                }
+                self.splice(source.input, &group, batch)?;
+                continue;
+            }
+            self.open(source)?;
+            let is_full = if needs_clustering {
+                self.rows.len() / STRIPE_GROUPS_MAX >= self.settings.group_records
+            } else {
+                self.is_pending_share(LARGE_SHARE)
+            };
+            // An open row group is held whole, however few of its records stay.
+            let open_bytes: u64 = self.open.iter().map(|batch| batch.text_bytes()).sum();
+            if is_full || open_bytes >= stripe_text_bytes {
+                self.write_stripe(is_stopped)?;
+            }
+        }
+        self.write_stripe(is_stopped)
+    }
+
+    /// Writes all pending records, sorted by service.
+    fn write_stripe(&mut self, is_stopped: &dyn Fn() -> bool) -> Result<(), MergeFailure> {
+        let mut rows: Vec<RowAt> = self.rows.drain(..).map(|(_, _, at)| at).collect();
+        sort_by_service(&self.open, &mut rows);
+        let cuts = cut(&TextCosts::from_strings(&self.open), &rows, self.settings);
+        for group in cuts {
+            go_on(is_stopped)?;
+            self.write_rows(&rows[group])?;
+        }
+        self.close_written();
+        Ok(())
+    }
+
+    /// True when a row group overlaps nothing in time: no pending record is newer than its start, and no unopened one
+    /// (from `next_start` on) is older than its end. Pending records must be enough for a row group of their own.
+    fn is_next_in_time(&self, group: &StoredGroup, next_start: Option<i64>) -> bool {
         let start = group.time_range().start.0;
         let last = group.time_range().end.0.saturating_sub(1);
         let waiting = self.rows.last().map(|(newest, _, _)| *newest);
-        let is_before = next_start.is_none_or(|next| last <= next);
-        let is_behind = waiting.is_none_or(|newest| newest <= start && self.are_many_waiting());
+        next_start.is_none_or(|next| last <= next)
+            && waiting.is_none_or(|newest| newest <= start && self.is_pending_share(WAITING_SHARE))
+    }
+
+    /// Prepares to copy a row group without repacking, if it is large, loses no records and needs no conversion.
+    fn prepare_splice(&mut self, source: &InputGroup) -> Result<Option<(SplicedGroup, Batch)>, MergeFailure> {
+        let InputGroup { input, group, .. } = source;
+        let is_large = is_share(group.records(), group.text_bytes(), LARGE_SHARE, self.settings);
         let may_stay = self.settings.splices && !self.selection.hidden.meets(group.sequence_range());
-        if !may_stay || !is_large || !is_before || !is_behind {
-            return Ok(false);
+        if !may_stay || !is_large || source.has_older_format() {
+            return Ok(None);
         }
-        let mut batch = group.clone().open();
+        let batch = group.clone().open();
         if self.selection.staying(self.layout, &batch).is_some() {
-            return Ok(false);
+            return Ok(None);
         }
         let numbers = &self.shape_numbers[*input];
         let spliced = spliced(self.layout, group, &batch, &self.writer, numbers, &mut self.streams);
         let spliced = spliced.map_err(|error| MergeFailure::input(*input, &error))?;
         sound(*input, &batch)?;
-        let Some(spliced) = spliced else { return Ok(false) };
-        self.write_all(is_stopped)?;
-        self.writer.add_spliced(&spliced, &mut batch, &self.streams).map_err(MergeFailure::Output)?;
-        sound(*input, &batch)?;
-        self.spliced += 1;
-        Ok(true)
+        Ok(spliced.map(|spliced| (spliced, batch)))
     }
 
-    /// True when the pending records are enough for a row group of their own.
-    fn are_many_waiting(&self) -> bool {
-        let costs = costs(&self.open);
-        let bytes = self.rows.iter().map(|(_, _, at)| costs[at.batch()]).sum();
-        is_share(self.rows.len(), bytes, WAITING_SHARE, self.settings)
+    fn splice(&mut self, input: usize, group: &SplicedGroup, mut batch: Batch) -> Result<(), MergeFailure> {
+        self.writer.add_spliced(group, &mut batch, &self.streams).map_err(MergeFailure::Output)?;
+        self.spliced += 1;
+        sound(input, &batch)
+    }
+
+    /// True when the pending records are at least this fraction of a full row group.
+    fn is_pending_share(&self, share: usize) -> bool {
+        let costs = TextCosts::from_averages(&self.open);
+        let bytes = self.rows.iter().map(|(_, _, at)| costs.bytes(*at)).sum();
+        is_share(self.rows.len(), bytes, share, self.settings)
     }
 
     fn open(&mut self, source: InputGroup) -> Result<(), MergeFailure> {
@@ -408,12 +440,22 @@ impl ActiveMerge<'_> {
 
     /// The next row group of the first `ready` records.
     fn next_group(&self, ready: usize) -> NextGroup {
-        next_group(&costs(&self.open), self.rows[..ready].iter().map(|(_, _, at)| *at), self.settings)
+        next_group(
+            &TextCosts::from_averages(&self.open),
+            self.rows[..ready].iter().map(|(_, _, at)| *at),
+            self.settings,
+        )
     }
 
     fn write_group(&mut self, count: usize) -> Result<(), MergeFailure> {
         let rows: Vec<RowAt> = self.rows.drain(..count).map(|(_, _, at)| at).collect();
-        let rows = self.streams.in_stream_order(&self.open, &rows);
+        self.write_rows(&rows)?;
+        self.close_written();
+        Ok(())
+    }
+
+    fn write_rows(&mut self, rows: &[RowAt]) -> Result<(), MergeFailure> {
+        let rows = self.streams.in_stream_order(&self.open, rows);
         let mut words = self.reader.read(self.layout, &self.open, &rows, &mut self.shapes);
         let rows = self.lettered.behind_others(self.layout, rows, &mut words);
         let group =
@@ -421,9 +463,7 @@ impl ActiveMerge<'_> {
         for (batch, input) in self.open.iter().zip(&self.inputs) {
             sound(*input, batch)?;
         }
-        self.writer.add(&group, &words, &self.streams).map_err(MergeFailure::Output)?;
-        self.close_written();
-        Ok(())
+        self.writer.add(&group, &words, &self.streams).map_err(MergeFailure::Output)
     }
 
     /// Releases the row groups whose records are all written.
@@ -446,7 +486,7 @@ impl ActiveMerge<'_> {
 }
 
 /// True for at least this fraction of the records or bytes of a full row group.
-fn is_share(records: usize, bytes: u64, share: usize, settings: &PartSettings) -> bool {
+pub(super) fn is_share(records: usize, bytes: u64, share: usize, settings: &PartSettings) -> bool {
     records.saturating_mul(share) >= settings.group_records
         || bytes.saturating_mul(share as u64) >= settings.group_text_bytes
 }

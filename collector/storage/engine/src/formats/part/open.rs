@@ -13,6 +13,7 @@ use crate::formats::part::group::StoredGroup;
 use crate::formats::part::group_facts::{self, GroupFacts};
 use crate::formats::part::index_cache::{CachedValue, IndexCache};
 use crate::formats::part::index_file::{IndexReader, Section, check, number, read_at};
+use crate::formats::part::inventory::Inventory;
 use crate::formats::part::rollup::{KeyLocation, OtherKeys, Rollup};
 use crate::formats::part::schema::{ColumnKeys, FileLayout, reading_schema};
 use crate::formats::part::stream_numbers;
@@ -62,6 +63,10 @@ pub(crate) struct Contents {
     pub(crate) body: Arc<[BodyKey]>,
     pub(crate) streams: Arc<[Arc<Stream>]>,
     pub(crate) groups: Vec<GroupFacts>,
+    /// Its row groups are not in time order.
+    pub(crate) is_clustered: bool,
+    /// By row group, how many columns of fields have values. Every query needs that, and the footer is slow to walk.
+    pub(crate) used_body_columns: Vec<OnceLock<usize>>,
     pub(crate) index: IndexReader,
     /// The cache may hold this value, so a strong reference would form a cycle.
     cache: Weak<IndexCache>,
@@ -87,6 +92,7 @@ struct GroupWords {
     value_letters: CachedValue<Option<LetterTrigrams>>,
     characters: CachedValue<Option<ColumnCharacters>>,
     spellings: CachedValue<Vec<u8>>,
+    inventory: CachedValue<Option<Inventory>>,
 }
 
 impl std::fmt::Debug for Part {
@@ -126,7 +132,8 @@ impl Part {
         self.layout.collector()
     }
 
-    /// The row groups, oldest first. Reads the footer and the index unless they are cached.
+    /// The row groups, oldest first unless they are [clustered](StoredGroup::is_clustered).
+    /// Reads the footer and the index unless they are cached.
     pub fn groups(&self) -> Result<Vec<StoredGroup>, PartError> {
         let contents = self.contents()?;
         let count = contents.groups.len();
@@ -212,6 +219,7 @@ impl Part {
             drop(contents.value_letters(group));
             drop(contents.characters(group));
             drop(contents.spellings(group));
+            drop(contents.inventory(group));
         }
         // Rollups by attribute are quick to read on demand, and would evict word sets.
         if let Ok(rollup) = contents.rollup(&self.layout, None) {
@@ -347,6 +355,8 @@ impl Part {
             body: body.into(),
             streams: streams.into(),
             group_words: groups.iter().map(|_| GroupWords::default()).collect(),
+            used_body_columns: vec![OnceLock::new(); groups.len()],
+            is_clustered: !groups.is_sorted_by(|current, next| current.last_time <= next.first_time),
             groups,
             index,
             cache: Arc::downgrade(&self.cache),
@@ -462,6 +472,18 @@ impl Contents {
                 self.note_damage(self.index.section(Section::Spellings, u32::try_from(group).unwrap_or(u32::MAX)))?;
             let length = bytes.as_ref().map_or(0, Vec::len) as u64;
             Ok((bytes.unwrap_or_default(), length))
+        })
+    }
+
+    /// What a row group holds. Older parts lack this.
+    pub(crate) fn inventory(&self, group: usize) -> Result<Arc<Option<Inventory>>, PartError> {
+        self.group_words[group].inventory.get(&self.cache(), || {
+            let bytes = self.index.section(Section::Inventory, u32::try_from(group).unwrap_or(u32::MAX));
+            let Some(bytes) = self.note_damage(bytes)? else { return Ok((None, 0)) };
+            let inventory = Inventory::decode(&bytes, self.streams.len());
+            let inventory = self.require_decoded(inventory, "the inventory of a row group cannot be read")?;
+            let memory_bytes = size_of::<Inventory>() + bytes.len() + size_of_val(inventory.streams.as_slice());
+            Ok((Some(inventory), memory_bytes as u64))
         })
     }
 

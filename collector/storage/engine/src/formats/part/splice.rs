@@ -9,11 +9,13 @@
 use crate::formats::attributes::Strings;
 use crate::formats::batch::{Batch, positions_in, renumbered, typed_field};
 use crate::formats::layout::{COMMON_COLUMNS, Layout};
+use crate::formats::name_set::NameSet;
 use crate::formats::part::column_characters::ColumnCharacters;
 use crate::formats::part::error::PartError;
 use crate::formats::part::group::StoredGroup;
 use crate::formats::part::group_facts::GroupFacts;
 use crate::formats::part::index_file::Section;
+use crate::formats::part::inventory::Inventory;
 use crate::formats::part::records_file::{Column, PackedChunk};
 use crate::formats::part::rollup::CountedColumns;
 use crate::formats::part::stream_numbers::StreamNumbers;
@@ -103,6 +105,8 @@ pub(crate) fn spliced(
     }
     columns.extend(shredded);
     let mut words = Vec::from_iter((!spellings.is_empty()).then_some((Section::Spellings, spellings)));
+    let other_paths = group.inventory()?.as_ref().as_ref().map_or(NameSet::ANY, |inventory| inventory.fields.clone());
+    words.push((Section::Inventory, Inventory::new(&counted, other_paths).encode()));
     for section in WORDS {
         words.extend(group.index_section(section)?.map(|bytes| (section, bytes)));
     }

@@ -36,7 +36,7 @@ pub trait Summarizer {
     /// Called once before the first row group, with the texts of the part's shapes by number.
     fn begin(&mut self, _shapes: &[&str]) {}
 
-    /// Adds all records of a row group. Row groups come in time order, but the records within one are not sorted.
+    /// Adds all records of a row group. Its records are not sorted. Row groups of spans come in time order.
     ///
     /// Stream and shape numbers are those of the part that is being written, so a table may store them; see
     /// [`PieceSummary::streams`] and [`PieceSummary::for_shapes`]. In a merge, columns are read from disk on first use.
@@ -154,7 +154,7 @@ impl SummaryWriter {
 }
 
 impl Part {
-    /// The summaries of its pieces, oldest first. Reads no table.
+    /// The summaries of its pieces, in the order of their row groups. Reads no table.
     pub fn summaries(&self) -> Result<Vec<PieceSummary>, PartError> {
         let contents = self.contents()?;
         let pieces = contents.summary_pieces()?;

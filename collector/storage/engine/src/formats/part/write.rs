@@ -1,14 +1,17 @@
 //! Writes a part from batches: which records go into which row group, in which order, and what the index keeps of them.
 
-use crate::formats::attributes::TypedKey;
+use crate::formats::attributes::{RestColumn, Strings, TypedKey};
 use crate::formats::batch::{Batch, KeyCounts, frequent};
 use crate::formats::layout::Layout;
+use crate::formats::name_set::NameSet;
 use crate::formats::overhang::Overhang;
+use crate::formats::part::clustering::{RecordSample, sampled, sort_by_service};
 use crate::formats::part::column_characters::ColumnCharacters;
 use crate::formats::part::error::PartError;
 use crate::formats::part::gather::{Gatherer, Group};
 use crate::formats::part::group_facts::{self, GroupFacts};
 use crate::formats::part::index_file::{IndexWriter, Section};
+use crate::formats::part::inventory::Inventory;
 use crate::formats::part::records_file::{Column, FileFacts, RecordsWriter};
 use crate::formats::part::rollup::{CountedColumns, RollupCounter, StoredCounts};
 use crate::formats::part::schema::{ColumnKeys, FileLayout, arrow_schema, properties};
@@ -17,11 +20,11 @@ use crate::formats::part::stream_numbers::StreamNumbers;
 use crate::formats::part::summary::SummaryWriter;
 use crate::formats::part::words::{GroupWords, LetteredShapes, UNSHAPED, WordReader};
 use crate::formats::part::{INDEX_FILE, RECORDS_FILE};
-use crate::formats::shred::{BodyKey, BodyKeyCounts, ReferencedColumns, ShreddedColumns, count_keys, shred};
+use crate::formats::shred::{BodyKey, ReferencedColumns, ShreddedColumns, shred};
 use crate::limits::{
     ATTRIBUTE_COLUMNS_MAX, BODY_SLOT_BYTES_PER_TEXT_BYTE, GROUP_RECORDS, GROUP_SHARE_OF_BUDGET, GROUP_TEXT_BYTES,
-    KEPT_BYTES, KEPT_SHARE_OF_BUDGET, LINES_PER_VALUE_MAX, PART_RECORDS_PER_VALUE_MAX, SAMPLED_LINES,
-    SHAPES_SHARE_OF_BUDGET, SHREDDED_TEXT_COPIES, SUMMARY_BYTES, SUMMARY_SHARE_OF_BUDGET,
+    KEPT_BYTES, KEPT_SHARE_OF_BUDGET, PART_RECORDS_PER_VALUE_MAX, SAMPLED_LINES, SHAPES_SHARE_OF_BUDGET,
+    SHREDDED_TEXT_COPIES, STRIPE_GROUPS_MAX, SUMMARY_BYTES, SUMMARY_SHARE_OF_BUDGET,
 };
 use arrow_array::cast::AsArray;
 use arrow_array::types::TimestampNanosecondType;
@@ -164,17 +167,28 @@ pub fn write_part(
     range: TimeRange,
     settings: &PartSettings,
 ) -> Result<Option<WrittenPart>, PartError> {
-    let rows = rows_in_order(batches, range);
+    let mut rows = rows_in_order(batches, range);
     if rows.is_empty() {
         return Ok(None);
     }
     let typed = layout.spellings().keep(typed_keys(batches, range), ATTRIBUTE_COLUMNS_MAX);
-    let keys = ColumnKeys { typed, body: body_keys(layout, batches, &rows) };
+    let mut sample = RecordSample::new();
+    for at in sampled(&rows, rows.len().div_ceil(SAMPLED_LINES)) {
+        sample.add(layout, &batches[at.batch()], at.row());
+    }
+    let is_clustered = sample.is_mixed(typed.len());
+    let keys = ColumnKeys { typed, body: sample.lines.columns() };
+    drop(sample);
     let settings = &settings.with_body_columns(keys.body.len());
+    let cuts = if is_clustered {
+        cluster(batches, &mut rows, settings)
+    } else {
+        cut(&TextCosts::from_averages(batches), &rows, settings)
+    };
     let mut streams = StreamNumbers::default();
     let mut table = ShapeTable::new(settings.shapes);
     let mut reader = WordReader::new();
-    let groups: Vec<(Vec<RowAt>, GroupWords)> = cut(batches, &rows, settings)
+    let groups: Vec<(Vec<RowAt>, GroupWords)> = cuts
         .into_iter()
         .map(|cut| {
             let rows = streams.in_stream_order(batches, &rows[cut]);
@@ -184,9 +198,15 @@ pub fn write_part(
         .collect();
     drop((rows, reader));
     let lettered = LetteredShapes::from_forms(table.forms());
+    if is_clustered {
+        forget_rare_json_forms(&groups, &mut table);
+    }
     let sorted = table.sorted();
     disk.create_dir_all(dir).map_err(PartError::disk("create", dir))?;
     let mut writer = PartWriter::create(disk, dir, layout, keys, &sorted.texts, settings)?;
+    if is_clustered {
+        writer.expect_clusters();
+    }
     let mut gatherer = Gatherer::new(layout);
     for (rows, mut words) in groups {
         let rows = lettered.behind_others(layout, rows, &mut words);
@@ -216,17 +236,38 @@ fn typed_keys(batches: &[Arc<Batch>], range: TimeRange) -> Vec<TypedKey> {
     counts.frequent(PART_RECORDS_PER_VALUE_MAX)
 }
 
-/// The fields that are frequent in a sample of these records' bodies.
-fn body_keys(layout: &Layout, batches: &[Arc<Batch>], rows: &[RowAt]) -> Vec<BodyKey> {
-    let mut counts = BodyKeyCounts::default();
-    for (number, run) in rows.chunks(rows.len().div_ceil(SAMPLED_LINES)).enumerate() {
-        // A fixed step would miss the kinds of lines that take turns with the same period.
-        let [low, high, ..] = xxhash_rust::xxh3::xxh3_64(&number.to_le_bytes()).to_le_bytes();
-        let at = run[usize::from(u16::from_le_bytes([low, high])) % run.len()];
-        let Some(bodies) = layout.bodies(|column| batches[at.batch()].own_column(column)) else { break };
-        count_keys(bodies, at.row(), &mut counts);
+/// The forms of a shape take about as much space as a line, so they must describe this many lines.
+const LINES_PER_FORM_MIN: u32 = 8;
+
+/// Discards the forms of JSON shapes with few lines. In a mixed fleet, each combination of words is another shape. A
+/// search for a piece of a variable reads the columns of such lines instead.
+fn forget_rare_json_forms(groups: &[(Vec<RowAt>, GroupWords)], table: &mut ShapeTable) {
+    let mut counts = vec![0; table.count()];
+    for shape in groups.iter().flat_map(|(_, words)| &words.shapes) {
+        if let Some(count) = counts.get_mut(*shape as usize) {
+            *count += 1;
+        }
     }
-    counts.frequent(LINES_PER_VALUE_MAX)
+    for (shape, count) in (0..).zip(counts) {
+        if count < LINES_PER_FORM_MIN && table.text(shape).is_some_and(|text| text.starts_with('{')) {
+            table.join_forms(shape, None);
+        }
+    }
+}
+
+/// Divides records into stripes of equal size, sorts each by service, and cuts it into row groups.
+fn cluster(batches: &[Arc<Batch>], rows: &mut [RowAt], settings: &PartSettings) -> Vec<Range<usize>> {
+    let by_time = cut(&TextCosts::from_averages(batches), rows, settings);
+    let costs = TextCosts::from_strings(batches);
+    let stripe_count = by_time.len().div_ceil(STRIPE_GROUPS_MAX);
+    let mut cuts = Vec::new();
+    for groups in by_time.chunks(by_time.len().div_ceil(stripe_count)) {
+        let start = groups[0].start;
+        let stripe = &mut rows[start..groups[groups.len() - 1].end];
+        sort_by_service(batches, stripe);
+        cuts.extend(cut(&costs, stripe, settings).into_iter().map(|group| start + group.start..start + group.end));
+    }
+    cuts
 }
 
 /// All records of the range, in the order of (time, sequence).
@@ -253,30 +294,68 @@ fn rows_in_order(batches: &[Arc<Batch>], range: TimeRange) -> Vec<RowAt> {
 }
 
 /// Cuts records into row groups.
-fn cut(batches: &[Arc<Batch>], rows: &[RowAt], settings: &PartSettings) -> Vec<Range<usize>> {
-    let costs = costs(batches);
+pub(super) fn cut(costs: &TextCosts<'_>, rows: &[RowAt], settings: &PartSettings) -> Vec<Range<usize>> {
     let mut cuts = Vec::new();
     let mut start = 0;
     while start < rows.len() {
         let rest = &rows[start..];
-        let (NextGroup::Full(count) | NextGroup::Last(count)) = next_group(&costs, rest.iter().copied(), settings);
+        let (NextGroup::Full(count) | NextGroup::Last(count)) = next_group(costs, rest.iter().copied(), settings);
         cuts.push(start..start + count);
         start += count;
     }
     cuts
 }
 
-/// The average bytes of text of a record, for each batch. An average is enough: a row group's texts only need to fit
-/// into memory many times over.
-pub(crate) fn costs(batches: &[Arc<Batch>]) -> Vec<u64> {
-    batches.iter().map(|batch| batch.text_bytes() / batch.len().max(1) as u64).collect()
+/// Estimates the bytes of text of each record of some batches.
+///
+/// The average of a batch is enough for row groups in time order. But clustering may gather the longest records of many
+/// batches, so it measures their strings.
+pub(crate) struct TextCosts<'a> {
+    /// By batch, without the measured columns.
+    averages: Vec<u64>,
+    measured: Vec<MeasuredColumns<'a>>,
 }
 
+struct MeasuredColumns<'a> {
+    strings: Vec<Strings<'a>>,
+    rest: RestColumn<'a>,
+}
+
+impl<'a> TextCosts<'a> {
+    pub(crate) fn from_averages(batches: &[Arc<Batch>]) -> TextCosts<'a> {
+        let averages = batches.iter().map(|batch| batch.text_bytes() / batch.len().max(1) as u64).collect();
+        TextCosts { averages, measured: Vec::new() }
+    }
+
+    pub(crate) fn from_strings(batches: &'a [Arc<Batch>]) -> TextCosts<'a> {
+        let mut costs = TextCosts { averages: Vec::new(), measured: Vec::new() };
+        for batch in batches {
+            let own_columns = (0..batch.own_columns()).filter_map(|column| batch.own_column(column).as_string_opt());
+            let strings: Vec<_> = own_columns.map(Strings::Each).chain(batch.string_attribute_columns()).collect();
+            costs.averages.push((strings.len() * size_of::<i32>()) as u64);
+            costs.measured.push(MeasuredColumns { strings, rest: batch.rest() });
+        }
+        costs
+    }
+
+    pub(crate) fn bytes(&self, at: RowAt) -> u64 {
+        let average = self.averages[at.batch()];
+        let Some(MeasuredColumns { strings, rest }) = self.measured.get(at.batch()) else { return average };
+        let row = at.row();
+        let in_columns = strings.iter().filter(|column| column.is_valid(row)).map(|column| column.value(row).len());
+        let in_rest = rest.entries(row).map(|entry| REST_ENTRY_BYTES + rest.key(entry).len() + rest.text(entry).len());
+        average + in_columns.chain(in_rest).sum::<usize>() as u64
+    }
+}
+
+/// An entry of the list of rare attributes has two offsets, a type and a number beside its texts.
+const REST_ENTRY_BYTES: usize = 17;
+
 /// How many of these consecutive records make a full row group; `None` when they are too few.
-fn full_group(costs: &[u64], rows: impl Iterator<Item = RowAt>, settings: &PartSettings) -> Option<usize> {
+fn full_group(costs: &TextCosts<'_>, rows: impl Iterator<Item = RowAt>, settings: &PartSettings) -> Option<usize> {
     let mut bytes = 0;
     for (count, at) in (1..).zip(rows) {
-        bytes += costs[at.batch()];
+        bytes += costs.bytes(at);
         if count >= settings.group_records || bytes >= settings.group_text_bytes {
             return Some(count);
         }
@@ -296,7 +375,7 @@ pub(crate) enum NextGroup {
 
 /// Cuts the next row group from these records, which are the last ones.
 pub(crate) fn next_group(
-    costs: &[u64],
+    costs: &TextCosts<'_>,
     rows: impl ExactSizeIterator<Item = RowAt> + Clone,
     settings: &PartSettings,
 ) -> NextGroup {
@@ -369,10 +448,15 @@ impl<'a> PartWriter<'a> {
         })
     }
 
+    /// Notes that row groups will have few streams and long time ranges, so they are counted in more time slots.
+    pub(crate) fn expect_clusters(&mut self) {
+        self.rollups.use_more_slots();
+    }
+
     /// Adds a row group. `streams` has the numbers of its streams.
     pub(crate) fn add(&mut self, group: &Group, words: &GroupWords, streams: &StreamNumbers) -> Result<(), PartError> {
         let number = u32::try_from(self.groups.len()).expect("a part has fewer than 2^32 row groups");
-        self.write_records(group, number)?;
+        let other_paths = self.write_records(group, number)?;
         let sets = [(Section::MessageWordSet, &words.message_words), (Section::ValueWordSet, &words.value_words)];
         for (section, set) in sets {
             if let Some(bytes) = &set.bytes {
@@ -393,6 +477,7 @@ impl<'a> PartWriter<'a> {
                 rest: rest.clone(),
             };
             self.rollups.add(&counted, streams);
+            self.index.add(Section::Inventory, number, &Inventory::new(&counted, other_paths).encode())?;
         }
         if let Some(summaries) = &mut self.summaries {
             summaries.add(
@@ -412,23 +497,25 @@ impl<'a> PartWriter<'a> {
     }
 
     /// Writes the columns of a row group, with its lines shredded if some of their fields have columns.
-    fn write_records(&mut self, group: &Group, number: u32) -> Result<(), PartError> {
+    /// Returns the paths that have a value outside of their named columns.
+    fn write_records(&mut self, group: &Group, number: u32) -> Result<NameSet, PartError> {
         let layout = self.layout;
         let file = FileLayout::new(self.layout);
         let own_column = |column: usize| &*group.columns[file.own(column)];
         let (bodies, message) = match layout.bodies(own_column).zip(layout.message()) {
             Some(found) if !self.body.is_empty() => found,
-            _ => return self.records.write_group(&group.columns),
+            _ => return self.records.write_group(&group.columns).map(|()| NameSet::ANY),
         };
         let times = || &**group.columns[TIME].as_primitive::<TimestampNanosecondType>().values();
         let ids = |width| layout.ids(width, own_column);
-        let ShreddedColumns { kept, skeletons, columns, spellings } =
+        let ShreddedColumns { kept, skeletons, columns, spellings, other_paths } =
             shred(bodies, &self.body, ReferencedColumns::new(&times, &ids));
         let mut all: Vec<Column> = group.columns.iter().cloned().chain([skeletons]).map(Column::New).collect();
         all[file.own(message.text)] = Column::New(kept);
         all.extend(columns.into_iter().map(|(values, present)| Column::Sparse(values, present)));
         self.records.write_columns(&all)?;
-        self.index.add(Section::Spellings, number, &spellings)
+        self.index.add(Section::Spellings, number, &spellings)?;
+        Ok(other_paths)
     }
 
     /// True for a typed column whose values are counted.

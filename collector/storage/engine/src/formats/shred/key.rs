@@ -1,10 +1,6 @@
-//! Which fields of bodies have columns.
+//! The names and types of the columns for the fields of bodies.
 
-use crate::limits::{BODY_COLUMNS_MAX, BODY_KEYS_COUNTED_MAX};
 use arrow_schema::{DataType, Field};
-use basics::TextHash;
-use std::cmp::Reverse;
-use std::collections::HashMap;
 
 /// The name of the column of skeletons. The columns of fields follow it.
 pub(crate) const SKELETON_COLUMN: &str = "skeleton";
@@ -12,10 +8,19 @@ pub(crate) const SKELETON_COLUMN: &str = "skeleton";
 /// The field and the type that a column holds.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct BodyKey {
-    /// The keys that lead to the value, joined by dots.
-    pub path: Box<str>,
+    /// The field.
+    pub name: BodyName,
     /// The type of its values.
     pub kind: BodyKind,
+}
+
+/// Which values a column holds.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub enum BodyName {
+    /// Those of one path: the keys that lead to the value, joined by dots.
+    Path(Box<str>),
+    /// Those of any paths. The shared columns of one type are numbered from 0.
+    Shared(usize),
 }
 
 /// The type of a field's column.
@@ -33,7 +38,8 @@ pub enum BodyKind {
     Json,
 }
 
-const KINDS: [BodyKind; 5] = [BodyKind::Str, BodyKind::Bool, BodyKind::Int, BodyKind::Double, BodyKind::Json];
+pub(super) const KINDS: [BodyKind; 5] =
+    [BodyKind::Str, BodyKind::Bool, BodyKind::Int, BodyKind::Double, BodyKind::Json];
 
 /// How the strings of a column in one row group relate to their values. The index stores the number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -68,11 +74,23 @@ impl BodyKind {
 }
 
 impl BodyKey {
+    /// The path of a named column; `None` for a shared one.
+    pub fn path(&self) -> Option<&str> {
+        match &self.name {
+            BodyName::Path(path) => Some(path),
+            BodyName::Shared(_) => None,
+        }
+    }
+
     /// The name of its column in a file, such as `body:int:http.status^Code`. Many readers ignore case, so capitals
     /// are marked.
     pub fn column_name(&self) -> String {
+        let path = match &self.name {
+            BodyName::Path(path) => path,
+            BodyName::Shared(number) => return format!("shared:{}:{number}", self.kind.name()),
+        };
         let mut name = format!("body:{}:", self.kind.name());
-        for character in self.path.chars() {
+        for character in path.chars() {
             if character == '^' || character.is_uppercase() {
                 name.push('^');
             }
@@ -83,52 +101,21 @@ impl BodyKey {
 
     /// Reverses [`BodyKey::column_name`].
     pub fn from_column(name: &str) -> Option<BodyKey> {
-        let (kind, path) = name.strip_prefix("body:")?.split_once(':')?;
+        let (prefix, rest) = name.split_once(':')?;
+        let (kind, path) = rest.split_once(':')?;
+        let kind = KINDS.into_iter().find(|known| known.name() == kind)?;
+        if prefix == "shared" {
+            return Some(BodyKey { name: BodyName::Shared(path.parse().ok()?), kind });
+        }
+        if prefix != "body" {
+            return None;
+        }
         let mut marked = path.chars();
         let path = std::iter::from_fn(|| marked.next().filter(|character| *character != '^').or_else(|| marked.next()));
-        Some(BodyKey { path: path.collect(), kind: KINDS.into_iter().find(|known| known.name() == kind)? })
+        Some(BodyKey { name: BodyName::Path(path.collect()), kind })
     }
 
     pub(crate) fn field(&self) -> Field {
         Field::new(self.column_name(), self.kind.data_type(), true)
-    }
-}
-
-/// How many records have each path with each type.
-#[derive(Debug, Default)]
-pub(crate) struct BodyKeyCounts {
-    pub(crate) records: u64,
-    by_path: HashMap<Box<str>, [u64; KINDS.len()], TextHash>,
-}
-
-impl BodyKeyCounts {
-    pub(crate) fn add(&mut self, path: &str, kind: BodyKind, count: u64) {
-        if let Some(counts) = self.by_path.get_mut(path) {
-            counts[kind as usize] += count;
-            return;
-        }
-        if self.by_path.len() >= BODY_KEYS_COUNTED_MAX {
-            // Keys that are ids must not crowd out the frequent ones, so the rarer half is forgotten.
-            let mut totals: Vec<u64> = self.by_path.values().map(|counts| counts.iter().sum()).collect();
-            let median = *totals.select_nth_unstable(BODY_KEYS_COUNTED_MAX / 2).1;
-            self.by_path.retain(|_, counts| counts.iter().sum::<u64>() > median);
-        }
-        self.by_path.entry(path.into()).or_default()[kind as usize] = count;
-    }
-
-    /// The keys that get columns, the most frequent first. A path gets one for each of its types.
-    pub(crate) fn frequent(self, records_per_value_max: u64) -> Vec<BodyKey> {
-        // A path is counted over all of its types. One that only a single record has never gets a column, however small
-        // the sample is.
-        let total_min = self.records.div_ceil(records_per_value_max).max(2);
-        let paths = self.by_path.into_iter().map(|(path, counts)| (Reverse(counts.iter().sum::<u64>()), path, counts));
-        let mut paths: Vec<_> = paths.filter(|(total, ..)| total.0 >= total_min).collect();
-        // Ties are broken by path, so the choice does not depend on the order of the hash map.
-        paths.sort_unstable();
-        let keys = paths.iter().flat_map(|(_, path, counts)| {
-            let kinds = KINDS.into_iter().filter(|kind| counts[*kind as usize] > 0);
-            kinds.map(|kind| BodyKey { path: path.clone(), kind })
-        });
-        keys.take(BODY_COLUMNS_MAX).collect()
     }
 }

@@ -105,31 +105,71 @@ fn range_in(line: &str, piece: &str) -> Range<usize> {
     start..start + piece.len()
 }
 
-/// The path of each leaf of a line; `None` where it may name another value, or cannot name a column.
-pub(super) fn line_paths(line: &str, leaves: &[Leaf]) -> Vec<Option<String>> {
-    // Objects get no column, but their paths are collected too, because they can collide with those of values.
-    let mut paths = Vec::with_capacity(leaves.len());
-    let mut objects = Vec::new();
-    if is_json(line) {
-        json_paths(line, Some(""), 1, &mut paths, &mut objects);
-    } else {
-        logfmt::walk(line, &mut |key, _| paths.push(joined("", key)));
+/// Marks a value in an outline. UTF-8 has no such byte.
+const VALUE_MARK: u8 = 0xff;
+
+/// Writes a line without its values. Lines with the same outline have the same paths.
+///
+/// It includes each value's type and decimals: the type selects the column, and the decimals are part of the placeholder.
+#[inline]
+pub(super) fn write_outline(line: &str, leaves: &[Leaf], outline: &mut Vec<u8>) {
+    outline.clear();
+    let mut start = 0;
+    for leaf in leaves {
+        outline.extend_from_slice(&line.as_bytes()[start..leaf.bytes.start]);
+        outline.extend([VALUE_MARK, leaf.kind.map_or(VALUE_MARK, |kind| kind as u8), leaf.decimals]);
+        start = leaf.bytes.end;
     }
-    // For each path, whether it is repeated, and whether it may be a list that longer paths reach into.
-    let mut seen: HashMap<&str, (bool, bool), TextHash> = HashMap::default();
-    let of_leaves = paths.iter().zip(leaves).filter_map(|(path, leaf)| Some((path.as_ref()?, leaf.kind)));
-    for (path, kind) in of_leaves.chain(objects.iter().map(|path| (path, None))) {
-        seen.entry(path).and_modify(|known| known.0 = true).or_insert((false, kind == Some(BodyKind::Json)));
+    outline.extend_from_slice(&line.as_bytes()[start..]);
+}
+
+/// True when a body with these leaves may have fields that are not among them, because it stays whole.
+pub(super) fn has_unlisted_fields(line: &str, leaves: &[Leaf]) -> bool {
+    leaves.is_empty() && line.contains("\"$")
+}
+
+/// The paths of a line.
+pub(super) struct LinePaths {
+    /// By leaf; `None` for a path that is not [usable](is_usable_path).
+    pub(super) leaves: Vec<Option<LeafPath>>,
+    pub(super) objects: Vec<String>,
+}
+
+pub(super) struct LeafPath {
+    pub(super) text: String,
+    /// It names no other value of the line.
+    pub(super) is_unique: bool,
+}
+
+impl LinePaths {
+    pub(super) fn new(line: &str, leaves: &[Leaf]) -> LinePaths {
+        let mut paths = Vec::with_capacity(leaves.len());
+        let mut objects = Vec::new();
+        if is_json(line) {
+            json_paths(line, Some(""), 1, &mut paths, &mut objects);
+        } else {
+            logfmt::walk(line, &mut |key, _| paths.push(joined("", key)));
+        }
+        // For each path, whether it is repeated, and whether it may be a list that longer paths reach into.
+        let mut seen: HashMap<&str, (bool, bool), TextHash> = HashMap::default();
+        let of_leaves = paths.iter().zip(leaves).filter_map(|(path, leaf)| Some((path.as_ref()?, leaf.kind)));
+        for (path, kind) in of_leaves.chain(objects.iter().map(|path| (path, None))) {
+            seen.entry(path).and_modify(|known| known.0 = true).or_insert((false, kind == Some(BodyKind::Json)));
+        }
+        // Queries trust a column without reading the skeleton, so a path must name exactly one value. It may not if it
+        // occurs twice, as in `{"a.b":1,"a":{"b":2}}`, or if a prefix is repeated or may be a list, as in
+        // `{"a":[1],"a.0":2}`.
+        let is_unique = |path: &String| {
+            let mut prefixes = path.match_indices('.').filter_map(|(dot, _)| seen.get(&path[..dot]));
+            !seen[path.as_str()].0 && prefixes.all(|prefix| *prefix == (false, false))
+        };
+        // A map that stays whole has paths, but no leaves.
+        let are_unique: Vec<bool> =
+            paths.iter().take(leaves.len()).map(|path| path.as_ref().is_some_and(is_unique)).collect();
+        let leaves =
+            paths.into_iter().zip(are_unique).map(|(text, is_unique)| Some(LeafPath { text: text?, is_unique }));
+        LinePaths { leaves: leaves.collect(), objects }
     }
-    // Queries trust a column without reading the skeleton, so a path must name exactly one value. It may not if it
-    // occurs twice, as in `{"a.b":1,"a":{"b":2}}`, or if a prefix is repeated or may be a list, as in
-    // `{"a":[1],"a.0":2}`.
-    let is_unique = |path: &&String| {
-        let mut prefixes = path.match_indices('.').filter_map(|(dot, _)| seen.get(&path[..dot]));
-        !seen[path.as_str()].0 && prefixes.all(|prefix| *prefix == (false, false))
-    };
-    // A map that stays whole has paths, but no leaves.
-    paths.iter().take(leaves.len()).map(|path| path.as_ref().filter(is_unique).cloned()).collect()
 }
 
 /// `prefix` is empty or ends in a dot.
@@ -152,23 +192,55 @@ fn json_paths(
 }
 
 fn joined(prefix: &str, key: &str) -> Option<String> {
-    let fits = prefix.len() + key.len() <= BODY_PATH_BYTES_MAX && !key.contains(char::is_control);
-    fits.then(|| [prefix, key].concat()).filter(|path| path.split('.').count() <= BODY_PATH_NAMES_MAX)
+    Some([prefix, key].concat()).filter(|path| is_usable_path(path))
 }
 
-/// False when a path names nothing in a JSON or logfmt line. Lists are not opened.
-pub(crate) fn may_have_path(line: &str, path: &str) -> bool {
-    if !is_json(line) {
-        return !logfmt::find(line, path).is_empty();
+/// False for a path that no column holds and no index lists.
+pub(crate) fn is_usable_path(path: &str) -> bool {
+    path.len() <= BODY_PATH_BYTES_MAX
+        && !path.contains(char::is_control)
+        && path.bytes().filter(|byte| *byte == b'.').count() < BODY_PATH_NAMES_MAX
+}
+
+/// What a path names in a line.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum PathMatch {
+    Nothing,
+    /// One value, which begins at this offset, after any quote.
+    At(usize),
+    /// Several values, a bare key, or perhaps something within a list.
+    Other,
+}
+
+/// Looks for a path in a JSON or logfmt line. Lists are not opened.
+pub(crate) fn find_path(line: &str, path: &str) -> PathMatch {
+    let mut found = PathMatch::Nothing;
+    let mut note = |value: Option<&str>| match (found, value) {
+        (PathMatch::Nothing, Some(value)) => found = PathMatch::At(range_in(line, value).start),
+        _ => found = PathMatch::Other,
+    };
+    if is_json(line) {
+        find_in_object(line, path, &mut note);
+        return found;
     }
-    let mut is_found = false;
-    json::members(line, &mut |key, value| {
+    logfmt::walk(line, &mut |key, value| match value {
+        _ if key != path => {}
+        RawValue::Nothing => note(None),
+        RawValue::Plain(text) | RawValue::Quoted(text) => note(Some(text)),
+    });
+    found
+}
+
+/// Passes each value at a path to `note`, and `None` for each list that the path leads into.
+fn find_in_object(object: &str, path: &str, note: &mut dyn FnMut(Option<&str>)) {
+    json::members(object, &mut |key, value| {
         // A key may contain dots, so every key that is a prefix of the path is tried.
         let Some(rest) = path.strip_prefix(&*json::unescaped(key)) else { return };
-        is_found |= rest.is_empty()
-            || rest
-                .strip_prefix('.')
-                .is_some_and(|rest| value.starts_with('[') || value.starts_with('{') && may_have_path(value, rest));
+        match rest.strip_prefix('.') {
+            None if rest.is_empty() => note(Some(json::string(value).unwrap_or(value))),
+            Some(_) if value.starts_with('[') => note(None),
+            Some(rest) if value.starts_with('{') => find_in_object(value, rest, note),
+            None | Some(_) => {}
+        }
     });
-    is_found
 }

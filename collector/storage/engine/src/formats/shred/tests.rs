@@ -14,11 +14,11 @@ const TIME: i64 = 1_798_401_662_003_000_000;
 #[track_caller]
 fn check(line: &str, skeleton: &str, want: &[&str]) {
     let bodies = Bodies { texts: &StringArray::from(vec![line; 2]), kinds: &[ValueKind::Str as u8; 2] };
-    let mut counts = BodyKeyCounts::default();
+    let mut sample = LineSample::default();
     for row in 0..2 {
-        count_keys(bodies, row, &mut counts);
+        sample.add(bodies, row);
     }
-    let keys = counts.frequent(1);
+    let keys = sample.columns();
     let ShreddedColumns { skeletons, columns, .. } =
         shred(bodies, &keys, ReferencedColumns::new(&|| &[TIME; 2], &|_| &[0xab; 32]));
     assert_eq!(if skeletons.is_valid(1) { Strings::from_column(&skeletons).value(1) } else { "null" }, skeleton);
@@ -50,7 +50,7 @@ fn a_value_whose_path_may_name_another_stays_in_the_skeleton() {
 #[test]
 fn the_names_of_columns_differ_in_more_than_case() {
     check("A=1 ^a=2 a=3", "A={0} ^a={1} a={2}", &["body:str:^A=1", "body:str:^^a=2", "body:str:a=3"]);
-    assert_eq!(BodyKey::from_column("body:str:^^^Ab^^").unwrap().path, "^Ab^".into());
+    assert_eq!(BodyKey::from_column("body:str:^^^Ab^^").unwrap().path(), Some("^Ab^"));
 }
 
 #[test]
@@ -63,18 +63,33 @@ fn the_time_and_ids_of_the_record_are_not_stored_again() {
 }
 
 #[test]
+fn a_thousand_fields_share_a_few_columns_and_leave_no_value_in_a_skeleton() {
+    let line = |number: usize| format!(r#"{{"msg":"done","n{0}":{number},"s{0}":"x{number}"}}"#, number % 500);
+    let texts = StringArray::from_iter_values((0..2_000).map(line));
+    let bodies = Bodies { texts: &texts, kinds: &[ValueKind::Str as u8; 2_000] };
+    let mut sample = LineSample::default();
+    for row in 0..texts.len() {
+        sample.add(bodies, row);
+    }
+    let keys = sample.columns();
+    assert_eq!(keys.len(), 17);
+    let shredded = shred(bodies, &keys, ReferencedColumns::new(&|| &[TIME; 2_000], &|_| &[]));
+    assert_eq!(shredded.columns.iter().map(|(values, _)| values.len()).sum::<usize>(), 6_000);
+    assert_eq!(["n499", "n500", "msg"].map(|path| shredded.other_paths.may_have(path)), [true, false, false]);
+}
+
+#[test]
 fn a_frequent_key_is_found_among_many_distinct_ones_in_bounded_memory() {
     let (keys, taken) = testkit::allocation::measure(|| {
-        let mut counts = BodyKeyCounts::default();
-        for number in 0..100_000 {
-            counts.add(&format!("key{number}"), BodyKind::Int, 1);
-            if number > 50_000 && number % 100 == 0 {
-                counts.add("late", BodyKind::Str, 1);
-            }
+        let mut sample = LineSample::default();
+        for number in 0..20_000 {
+            let line =
+                if number > 10_000 && number % 100 == 0 { "late=1".to_owned() } else { format!("key{number}=1") };
+            sample.add(Bodies { texts: &StringArray::from(vec![line]), kinds: &[ValueKind::Str as u8] }, 0);
         }
-        counts.frequent(1)
+        sample.columns()
     });
-    assert_eq!(keys, [BodyKey { path: "late".into(), kind: BodyKind::Str }]);
+    assert_eq!(Vec::from_iter(keys.iter().filter_map(BodyKey::path)), ["late"]);
     assert!(taken.peak_bytes < 2 << 20, "{taken:?}");
 }
 

@@ -3,11 +3,12 @@
 //! A line without any of its values is its *outline*. Few outlines serve millions of lines, so paths are worked out and
 //! looked up once for each outline.
 
-use super::key::{BodyKey, BodyKeyCounts, BodyKind, Spelling};
-use super::leaves::{Leaf, find_leaves, line_paths};
+use super::key::{BodyKey, BodyKind, KINDS, Spelling};
+use super::leaves::{Leaf, LinePaths, find_leaves, has_unlisted_fields, write_outline};
 use super::references::ReferencedColumns;
 use super::skeleton::{Placeholder, Skeleton};
-use crate::limits::{OUTLINE_BYTES_MAX, SKELETON_DICTIONARY_BYTES_MAX};
+use crate::formats::name_set::NameSet;
+use crate::limits::{LISTED_NAMES_MAX, OUTLINE_BYTES_MAX, SKELETON_DICTIONARY_BYTES_MAX};
 use arrow_array::builder::{ArrayBuilder, BooleanBuilder, Float64Builder, Int32Builder, Int64Builder, StringBuilder};
 use arrow_array::{Array, ArrayRef, DictionaryArray, StringArray};
 use arrow_buffer::bit_util::set_bit;
@@ -35,25 +36,13 @@ pub(crate) struct ShreddedColumns {
     pub(crate) columns: Vec<(ArrayRef, NullBuffer)>,
     /// The [`Spelling`] of each key's column.
     pub(crate) spellings: Vec<u8>,
+    /// The paths that have a value outside of their named columns.
+    pub(crate) other_paths: NameSet,
 }
 
 impl<'a> Bodies<'a> {
-    fn get(&self, row: usize) -> (ValueKind, &'a str) {
+    pub(super) fn get(&self, row: usize) -> (ValueKind, &'a str) {
         (ValueKind::from_byte(self.kinds[row]).unwrap_or(ValueKind::Empty), self.texts.value(row))
-    }
-}
-
-/// Counts the keys of one record.
-pub(crate) fn count_keys(bodies: Bodies<'_>, row: usize, counts: &mut BodyKeyCounts) {
-    let (kind, line) = bodies.get(row);
-    let mut leaves = Vec::new();
-    counts.records += 1;
-    if find_leaves(kind, line, &mut leaves).is_some() {
-        for (path, kind) in
-            line_paths(line, &leaves).into_iter().zip(&leaves).filter_map(|(path, leaf)| path.zip(leaf.kind))
-        {
-            counts.add(&path, kind, 1);
-        }
     }
 }
 
@@ -100,17 +89,24 @@ pub(crate) fn shred(bodies: Bodies<'_>, keys: &[BodyKey], mut referenced: Refere
     };
     let (values, spellings): (Vec<_>, _) = builders.into_iter().map(Builder::finish).unzip();
     let present = present.into_iter().map(|bits| NullBuffer::new(BooleanBuffer::new(bits.into(), 0, records)));
-    ShreddedColumns { kept: Arc::new(kept), skeletons, columns: values.into_iter().zip(present).collect(), spellings }
+    ShreddedColumns {
+        kept: Arc::new(kept),
+        skeletons,
+        columns: values.into_iter().zip(present).collect(),
+        spellings,
+        other_paths: outlines.other_paths,
+    }
 }
 
 /// The code of the empty skeleton, for lines that have no value in a column.
 const KEPT: i32 = 0;
-/// Marks a value in an outline. UTF-8 has no such byte.
-const VALUE_MARK: u8 = 0xff;
 
 /// The recent outlines, and all skeletons.
 struct Outlines<'k> {
     columns: HashMap<(&'k str, BodyKind), u8, TextHash>,
+    /// By type.
+    shared: [SharedColumns; KINDS.len()],
+    other_paths: NameSet,
     /// Indexes into `plans`.
     known: HashMap<Vec<u8>, usize, TextHash>,
     known_bytes: usize,
@@ -119,6 +115,29 @@ struct Outlines<'k> {
     skeleton: Skeleton,
     /// By code. Packing a column merges equal ones.
     formats: StringBuilder,
+}
+
+/// The shared columns of one type.
+#[derive(Default)]
+struct SharedColumns {
+    columns: Vec<u8>,
+    /// Numbers the paths in order of appearance.
+    paths: HashMap<String, usize, TextHash>,
+}
+
+impl SharedColumns {
+    /// Chooses a column whose bit in `taken` is not set.
+    ///
+    /// Paths take turns, and each keeps its column where it can. So a column mixes few paths, which compresses better.
+    fn choose(&mut self, path: String, taken: u128) -> Option<u8> {
+        if self.paths.len() >= LISTED_NAMES_MAX {
+            self.paths.clear();
+        }
+        let next = self.paths.len();
+        let number = *self.paths.entry(path).or_insert(next);
+        let (before, after) = self.columns.split_at(number.checked_rem(self.columns.len())?);
+        after.iter().chain(before).copied().find(|column| taken >> column & 1 == 0)
+    }
 }
 
 /// What is done with the lines of one outline.
@@ -133,8 +152,19 @@ impl<'k> Outlines<'k> {
     fn new(keys: &'k [BodyKey]) -> Outlines<'k> {
         let mut formats = StringBuilder::new();
         formats.append_value("");
+        let mut columns = HashMap::default();
+        let mut shared: [SharedColumns; KINDS.len()] = Default::default();
+        for (key, number) in keys.iter().zip(0..) {
+            if let Some(path) = key.path() {
+                columns.insert((path, key.kind), number);
+            } else {
+                shared[key.kind as usize].columns.push(number);
+            }
+        }
         Outlines {
-            columns: keys.iter().map(|key| (&*key.path, key.kind)).zip(0..).collect(),
+            columns,
+            shared,
+            other_paths: NameSet::EMPTY,
             known: HashMap::default(),
             known_bytes: 0,
             plans: Vec::new(),
@@ -146,16 +176,7 @@ impl<'k> Outlines<'k> {
 
     /// The code of a line's skeleton, and the column of each leaf.
     fn plan(&mut self, line: &str, leaves: &[Leaf]) -> (i32, &[Option<u8>]) {
-        // The outline includes each value's type and decimals: the type selects the column, and the decimals are part
-        // of the placeholder.
-        self.outline.clear();
-        let mut start = 0;
-        for leaf in leaves {
-            self.outline.extend_from_slice(&line.as_bytes()[start..leaf.bytes.start]);
-            self.outline.extend([VALUE_MARK, leaf.kind.map_or(VALUE_MARK, |kind| kind as u8), leaf.decimals]);
-            start = leaf.bytes.end;
-        }
-        self.outline.extend_from_slice(&line.as_bytes()[start..]);
+        write_outline(line, leaves, &mut self.outline);
         let index = self.known.get(&self.outline).copied().unwrap_or_else(|| self.add_plan(line, leaves));
         let plan = &mut self.plans[index];
         if let Some(code) = plan.code {
@@ -186,16 +207,38 @@ impl<'k> Outlines<'k> {
         if self.known_bytes > OUTLINE_BYTES_MAX {
             (self.known, self.plans, self.known_bytes) = Default::default();
         }
-        let paths = line_paths(line, leaves);
-        let columns: Vec<Option<u8>> = paths
-            .iter()
-            .zip(leaves)
-            .map(|(path, leaf)| self.columns.get(&(path.as_deref()?, leaf.kind?)).copied())
-            .collect();
+        let columns = self.choose_columns(line, leaves);
         self.known_bytes += self.outline.len() + 2 * size_of::<Plan>();
         self.known.insert(self.outline.clone(), self.plans.len());
         self.plans.push(Plan { code: columns.iter().all(Option::is_none).then_some(KEPT), columns });
         self.plans.len() - 1
+    }
+
+    /// Returns the column of each leaf, and lists the paths that get no named one.
+    fn choose_columns(&mut self, line: &str, leaves: &[Leaf]) -> Vec<Option<u8>> {
+        if has_unlisted_fields(line, leaves) {
+            self.other_paths = NameSet::ANY;
+        }
+        let paths = LinePaths::new(line, leaves);
+        for object in &paths.objects {
+            self.other_paths.add(object);
+        }
+        let mut columns = vec![None; leaves.len()];
+        let mut taken = 0;
+        for ((path, leaf), column) in paths.leaves.into_iter().zip(leaves).zip(&mut columns) {
+            let Some(path) = path else { continue };
+            if leaf.kind == Some(BodyKind::Json) {
+                self.other_paths.add_container(&path.text);
+            }
+            let kind = if path.is_unique { leaf.kind } else { None };
+            *column = kind.and_then(|kind| self.columns.get(&(&*path.text, kind)).copied());
+            if column.is_none() {
+                self.other_paths.add(&path.text);
+                *column = kind.and_then(|kind| self.shared[kind as usize].choose(path.text, taken));
+                taken |= column.map_or(0, |column| 1 << column);
+            }
+        }
+        columns
     }
 }
 

@@ -226,7 +226,8 @@ impl PartKind for Records {
 
     fn merge_memory_bytes(&self, inputs: &[&PartEntry]) -> u64 {
         let records = inputs.iter().map(|input| input.records).sum();
-        memory::for_merge(inputs, &self.settings)
+        let stripe = if self.layout.has_bodies() { memory::for_stripe(inputs, &self.settings) } else { 0 };
+        memory::for_merge(inputs, &self.settings).max(stripe)
             + memory::for_summarizer(self.layout.summaries(), records, &self.settings)
     }
 

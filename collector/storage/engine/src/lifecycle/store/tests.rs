@@ -205,7 +205,7 @@ fn a_part_that_needs_a_later_program_is_named_and_not_read() {
     store.durable().unwrap().manifest.commit(&[Edit::AddPart(later)]).unwrap();
     drop(store);
     let message = open(&disk).unwrap_err().to_string();
-    assert!(message.contains("000000000000004d has format version 4"), "{message}");
+    assert!(message.contains("000000000000004d has format version 5"), "{message}");
 }
 
 /// Every way a call can fail, at every call of the workload.

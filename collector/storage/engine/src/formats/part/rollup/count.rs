@@ -51,6 +51,7 @@ pub(crate) struct RollupCounter {
     /// For each stream the first one of its service.
     same_service: Vec<u32>,
     services: HashMap<model::ServiceId, u32>,
+    slots_max: usize,
 }
 
 /// The records of a typed column by value.
@@ -67,6 +68,7 @@ const PIECE_RECORDS: u32 = 1 << 18;
 /// is used, so that the bars of a chart need not be counted from records.
 const SLOT_SECONDS: [u32; 12] = [1, 10, 60, 300, 900, 1_800, 3_600, 7_200, 10_800, 21_600, 43_200, 86_400];
 const SLOTS_MAX: usize = 8;
+const CLUSTERED_SLOTS_MAX: usize = 64;
 /// Most combinations of counted columns in a row group, and in a part. A severity and its text have about six.
 const OWN_MAX: usize = 64;
 pub(super) const OWN_OF_PART_MAX: usize = 1_024;
@@ -141,7 +143,12 @@ impl RollupCounter {
             keys: OtherKeys::default(),
             same_service: Vec::new(),
             services: HashMap::new(),
+            slots_max: SLOTS_MAX,
         }
+    }
+
+    pub(crate) fn use_more_slots(&mut self) {
+        self.slots_max = CLUSTERED_SLOTS_MAX;
     }
 
     /// False for a typed column that need not be read any more.
@@ -181,7 +188,7 @@ impl RollupCounter {
             return self.streams.pass(narrow(times.len()), 1);
         }
         let kinds = combined.found.len();
-        let most = (times.len() / RECORDS_PER_ENTRY_MIN / kinds.max(1)).clamp(1, SLOTS_MAX);
+        let most = (times.len() / RECORDS_PER_ENTRY_MIN / kinds.max(1)).clamp(1, self.slots_max);
         let count_of = |seconds: u32| slot_number(*last, seconds) - slot_number(*first, seconds) + 1;
         let seconds = SLOT_SECONDS
             .into_iter()

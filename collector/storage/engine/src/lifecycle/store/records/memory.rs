@@ -4,8 +4,9 @@
 //! and merges. Tables of shapes are not included: their size is unknown beforehand, and [`PartSettings::fit_into`] limits it.
 
 use crate::formats::manifest::PartEntry;
-use crate::formats::part::{PartSettings, Summaries};
+use crate::formats::part::{PART_FORMAT_VERSION, PartSettings, Summaries};
 use crate::lifecycle::head::{Head, HeadSnapshot, HeadStats};
+use crate::limits::STRIPE_GROUPS_MIN;
 use basics::MIB;
 
 /// An open row group takes this many times its text: the pages, the decoded columns and the copy that is written.
@@ -48,6 +49,21 @@ pub(crate) fn for_merge(inputs: &[&PartEntry], settings: &PartSettings) -> u64 {
     let (text_bytes, records) = inputs.iter().fold((0, 0), |sum, part| (sum.0 + part.raw_bytes, sum.1 + part.records));
     let output_bytes = for_group(text_bytes, records, group_count(text_bytes, records, settings));
     open_bytes + output_bytes + MERGE_BASE_BYTES_MAX.min(text_bytes / MERGE_SHARE_OF_TEXT)
+}
+
+/// The memory of the records that a merge of logs may hold to cluster them: those of small parts and of older formats.
+pub(crate) fn for_stripe(inputs: &[&PartEntry], settings: &PartSettings) -> u64 {
+    let mut text_bytes = 0;
+    let mut records = 0;
+    for part in inputs {
+        if (part.row_groups as usize) < STRIPE_GROUPS_MIN || part.format_version < PART_FORMAT_VERSION {
+            text_bytes += part.raw_bytes;
+            records += part.records;
+        }
+    }
+    let held_bytes = text_bytes.min(settings.group_text_bytes);
+    let held_records = records.saturating_mul(held_bytes) / text_bytes.max(1);
+    for_group(held_bytes, held_records, 1)
 }
 
 /// Estimates the memory for one row group of a part.

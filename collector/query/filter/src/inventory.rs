@@ -1,0 +1,98 @@
+//! Rules out a row group by its streams, and by the attributes and fields that it lacks.
+//!
+//! A filter is evaluated once for each stream, in three-valued logic: a condition that depends on the record is unknown.
+//!
+//! Start at [`may_match`].
+
+use super::attribute::inherited_passes;
+use super::compiled::{Condition, Node};
+use super::exists::ExistsTest;
+use super::value_test::{ValueTest, WORK_PER_VALUE, any_passes, stored_passes};
+use crate::guard::{QueryGuard, Stop};
+use engine::StoredGroup;
+use model::{AttributeScope, Field, Stream, ValueKind};
+
+/// Whether all records of a stream match, or none; `None` if that is unknown.
+type Verdict = Result<Option<bool>, Stop>;
+
+/// The records of one stream in one row group.
+struct StreamRecords<'a> {
+    group: &'a StoredGroup,
+    stream: &'a Stream,
+    guard: &'a QueryGuard,
+}
+
+/// False when no record of a row group matches. A stop is left for the scan to notice.
+pub(crate) fn may_match(root: &Node, group: &StoredGroup, guard: &QueryGuard) -> bool {
+    matches!(root, Node::All)
+        || group.may_have_stream(&mut |stream| StreamRecords { group, stream, guard }.evaluate(root) != Ok(Some(false)))
+}
+
+impl StreamRecords<'_> {
+    fn evaluate(&self, node: &Node) -> Verdict {
+        let (parts, decisive) = match node {
+            Node::All => return Ok(Some(true)),
+            Node::Nothing => return Ok(Some(false)),
+            Node::Not(inner) => return Ok(self.evaluate(inner)?.map(|matches| !matches)),
+            Node::Condition(condition) => return self.evaluate_condition(condition),
+            Node::And(parts) => (parts, false),
+            Node::Or(parts) => (parts, true),
+        };
+        let mut verdict = Some(!decisive);
+        for part in parts {
+            match self.evaluate(part)? {
+                Some(matches) if matches == decisive => return Ok(Some(decisive)),
+                Some(_) => {}
+                None => verdict = None,
+            }
+        }
+        Ok(verdict)
+    }
+
+    fn evaluate_condition(&self, condition: &Condition) -> Verdict {
+        self.guard.spend(WORK_PER_VALUE)?;
+        match condition {
+            Condition::Time { .. }
+            | Condition::Observed { .. }
+            | Condition::Duration(_)
+            | Condition::Level(_)
+            | Condition::Anywhere(_) => Ok(None),
+            Condition::ServiceLabel(test) => test.passes(self.stream, self.guard).map(Some),
+            Condition::Text(field, test) => self.evaluate_field(field, &**test),
+            Condition::Equals(field, test) => self.evaluate_field(field, &**test),
+            Condition::OneOf(field, test) => self.evaluate_field(field, &**test),
+            Condition::IpRange(field, test) => self.evaluate_field(field, test),
+            Condition::IpInText(field, test) => self.evaluate_field(field, test),
+            Condition::Exists(field) => self.evaluate_field(field, &ExistsTest),
+            Condition::CompareNumber(field, test) => self.evaluate_field(field, test),
+            Condition::CompareAmount(field, test) => self.evaluate_field(field, test),
+            Condition::CompareText(field, test) => self.evaluate_field(field, test),
+        }
+    }
+
+    fn evaluate_field(&self, field: &Field, test: &impl ValueTest) -> Verdict {
+        let StreamRecords { group, stream, guard } = *self;
+        let passes = match field {
+            Field::Attribute(key) | Field::Scoped(AttributeScope::Record, key) if group.may_have_attribute(key) => {
+                return Ok(None);
+            }
+            Field::BodyPath(path) if group.may_have_field(path.as_str()) => return Ok(None),
+            Field::BodyPath(_) | Field::Scoped(AttributeScope::Record, _) => false,
+            Field::Attribute(key) => inherited_passes(key, test, stream, guard)?,
+            Field::Scoped(scope, key) => any_passes(test, scope.in_stream(stream, key), guard)?,
+            Field::Service => match stream.service() {
+                Some(name) => stored_passes(test, ValueKind::Str, name, guard)?,
+                None => false,
+            },
+            Field::Time
+            | Field::Body
+            | Field::ScopeName
+            | Field::Level
+            | Field::TraceId
+            | Field::SpanId
+            | Field::EventName
+            | Field::Record(_) => return Ok(None),
+        };
+        Ok(Some(passes))
+    }
+}
