@@ -217,7 +217,8 @@ pub fn move_to_clickhouse(
 ) -> Result<(), CollectorError> {
     let client = &Client::new(clickhouse.settings()).map_err(WriterError::from)?;
     runtime.block_on(clickhouse_store::prepare(client)).map_err(WriterError::from)?;
-    let settings = config.component_settings(data_dir.to_owned())?;
+    // The budget only sizes the memory of queries, and a move runs none.
+    let settings = config.component_settings(data_dir.to_owned(), 0)?;
     let tenants = Arc::new(TenantDirectory::open(disk.clone(), data_dir)?);
     let collector = open_collector_id(&**disk, data_dir, service::clock::random_u64()).map_err(CollectorError::Id)?;
     let mover = Mover {

@@ -211,11 +211,13 @@ pub struct QueryConfig {
     #[schemars(extend("x-least" = "100ms", "x-most" = "10m"))]
     pub timeout: ConfigDuration,
     /// Maximum memory for all queries together. Reserved from the memory budget, and capped at a quarter of the budget.
+    /// By default an eighth of the budget, and at least 256MiB.
     #[schemars(extend("x-least" = "8MiB"))]
-    pub memory: ConfigSize,
+    pub memory: Option<ConfigSize>,
     /// Maximum number of queries that run at once. Additional queries take turns with the running ones.
+    /// By default the number of processors, but at least 2, and at most one for each 128MiB of query memory.
     #[schemars(range(min = 1, max = 64))]
-    pub concurrency: u16,
+    pub concurrency: Option<u16>,
 }
 
 impl Default for OtlpConfig {
@@ -278,14 +280,30 @@ impl Default for MetricsConfig {
 
 impl Default for QueryConfig {
     fn default() -> Self {
-        let settings = QuerySettings::default();
-        QueryConfig {
-            timeout: ConfigDuration(settings.query_timeout),
-            memory: ConfigSize(settings.query_memory_bytes),
-            concurrency: 2,
+        QueryConfig { timeout: ConfigDuration(QuerySettings::default().query_timeout), memory: None, concurrency: None }
+    }
+}
+
+impl QueryConfig {
+    /// Fills in the defaults for a machine with this memory budget and this many processors.
+    fn settings(&self, budget_bytes: u64, processors: usize) -> QuerySettings {
+        let least = QuerySettings::default();
+        let default_bytes = least.query_memory_bytes.max(budget_bytes / DEFAULT_QUERY_SHARE_OF_BUDGET);
+        let query_memory_bytes = self.memory.map_or(default_bytes, |size| size.0);
+        let fitting = usize::try_from(query_memory_bytes / QUERY_BYTES_PER_THREAD).unwrap_or(usize::MAX);
+        let default_threads = processors.min(fitting).clamp(least.query_threads, QUERY_THREADS_MAX);
+        QuerySettings {
+            query_timeout: self.timeout.0.max(Duration::from_millis(1)),
+            query_memory_bytes,
+            query_threads: self.concurrency.map_or(default_threads, usize::from),
         }
     }
 }
+
+const DEFAULT_QUERY_SHARE_OF_BUDGET: u64 = 8;
+/// A query thread holds a few row groups and its share of the result.
+const QUERY_BYTES_PER_THREAD: u64 = 128 * basics::MIB;
+const QUERY_THREADS_MAX: usize = 64;
 
 impl CollectorConfig {
     /// Reports keys whose values conflict.
@@ -358,7 +376,11 @@ impl CollectorConfig {
     }
 
     /// The settings of the components.
-    pub(crate) fn component_settings(&self, data_dir: PathBuf) -> Result<ComponentSettings, InvalidMaskRule> {
+    pub(crate) fn component_settings(
+        &self,
+        data_dir: PathBuf,
+        budget_bytes: u64,
+    ) -> Result<ComponentSettings, InvalidMaskRule> {
         Ok(ComponentSettings {
             data_dir,
             segment_bytes: self.wal.segment_size.0,
@@ -369,11 +391,7 @@ impl CollectorConfig {
                 mask: self.mask.settings()?.map(Arc::new),
                 ..IngestSettings::default()
             },
-            api: QuerySettings {
-                query_timeout: self.query.timeout.0.max(Duration::from_millis(1)),
-                query_memory_bytes: self.query.memory.0,
-                query_threads: usize::from(self.query.concurrency),
-            },
+            api: self.query.settings(budget_bytes, std::thread::available_parallelism().map_or(1, usize::from)),
             application_packages: self
                 .exceptions
                 .application_packages
@@ -432,3 +450,6 @@ fn check_tenants(tenants: &[String], key: &str, check: &mut Check<'_>) {
 fn tenant_names(tenants: &[String]) -> Vec<TenantName> {
     tenants.iter().filter_map(|name| name.parse().ok()).collect()
 }
+
+#[cfg(test)]
+mod tests;

@@ -229,7 +229,7 @@ impl Collector {
         let resources =
             Resources { disk: disk.clone(), clock: clock.clone(), budget: budget.clone(), salt_seed: *salt_seed };
         let (mut components, mut workers) =
-            components::open(config.component_settings(context.data_dir.clone())?, resources)?;
+            components::open(config.component_settings(context.data_dir.clone(), budget.limit_bytes())?, resources)?;
         // Only an interrupted restore leaves an open directory vacant. The next restore would delete what it took in.
         if replication::is_vacant(&**disk, &context.data_dir) {
             return Err(CollectorError::HalfRestored { data_dir: context.data_dir.clone() });

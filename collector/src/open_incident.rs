@@ -52,7 +52,8 @@ impl OpenIncident {
         let ProcessContext { disk, budget, salt_seed, .. } = context;
         let resources =
             Resources { disk: disk.clone(), clock: clock.clone(), budget: budget.clone(), salt_seed: *salt_seed };
-        let (mut components, _) = components::open(config.component_settings(context.data_dir.clone())?, resources)?;
+        let (mut components, _) =
+            components::open(config.component_settings(context.data_dir.clone(), budget.limit_bytes())?, resources)?;
         let file = Arc::new(fill(&components, input, context.clock.now())?);
         clock.end.get_or_init(|| file.end);
 

@@ -302,20 +302,21 @@ mod suite_limits {
         // What the first query ever takes, such as pages of the program, is no query's own.
         assert_eq!(ask("| stats count()")["rows"][0][0], VALUES as u64);
         let before = begin_peak_at_rest(&process);
-        for query in [
-            "| stats count() by id",
-            "| stats count(), max(id) by id | sort by id",
-            "| top 10000 by id",
-            "| stats count_distinct(id)",
-        ] {
+        for query in ["| stats count() by id", "| stats count(), max(id) by id | sort by id"] {
             let response = ask(query);
             assert_eq!(response["cut_short"], "memory", "{query}: a part is never given as the whole");
             // The first column is the id, where rows are groups.
             let rows = response["rows"].as_array().unwrap();
             let is_once = |row: &serde_json::Value| row.as_array().unwrap()[1] == 1;
-            assert!(query.contains("distinct") || rows.iter().all(is_once), "{query}: each value is there once");
+            assert!(rows.iter().all(is_once), "{query}: each value is there once");
             assert!(rows.len() < VALUES, "{query}");
         }
+        let distinct = ask("| stats count_distinct(id)");
+        assert!(distinct["cut_short"].is_null() && distinct["approximate"] == true, "{distinct}");
+        assert!(distinct["rows"][0][0].as_u64().unwrap().abs_diff(VALUES as u64) <= VALUES as u64 / 100, "{distinct}");
+        let top = ask("| top 10 by id");
+        assert!(top["cut_short"].is_null() && top["approximate"] == true, "{top}");
+        assert_eq!(top["rows"][9][1], 1, "{top}");
         let peak = status_kib(&process, "VmHWM:");
         assert!(peak.saturating_sub(before) <= 2 * QUERY_KIB_MAX, "resident memory went from {before} to {peak} KiB");
         stopped_cleanly(process);

@@ -77,6 +77,11 @@ pub(crate) async fn run(args: QueryArgs) -> Result<(), Failure> {
     if let Some(text) = incomplete_text(response.completeness()) {
         note(&text);
     }
+    if matches!(&response, QueryResponse::Table(table) if table.summary.approximate) {
+        note(
+            "the result is approximate: percentiles and distinct counts are within 1%, and `top` may lack rare values",
+        );
+    }
     let has_rows = matches!(&response, QueryResponse::Table(table) if !table.rows.is_empty());
     if let Some(nothing) = response.nothing() {
         eprint!("{}", why_nothing(nothing));

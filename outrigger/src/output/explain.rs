@@ -68,7 +68,7 @@ pub(crate) fn describe(explained: &Explanation, scanned: u64, took_ms: f64) -> S
     push_line(
         &mut out,
         format_args!(
-            "row groups in the remaining parts: {}, {} skipped by time, {} by the text index, {} precounted, {} not \
+            "row groups in the remaining parts: {}, {} skipped by time, {} by the index, {} precounted, {} not \
          reached",
             groups.all, groups.skipped_by_time, groups.skipped_by_words, groups.counted_in_advance, groups.not_reached
         ),

@@ -5,7 +5,8 @@
 //! the record becomes part of the filter.
 //!
 //! Always true:
-//! - every figure and every order is exact, however the records are spread over parts;
+//! - every figure and every order is exact, however the records are spread over parts. Only where that takes too
+//!   much memory are the records read again into sketches ([`precision`]), and the result then says so;
 //! - memory is charged before it is allocated ([`HeldMemory`]). When memory or time runs out, the result is built from what
 //!   was read by then and says so: the newer part of the records or, with several workers, the newer part of each
 //!   worker's share. If even that does not fit, it has no rows.
@@ -33,6 +34,7 @@ mod groups;
 mod keys;
 mod parse;
 mod patterns;
+mod precision;
 mod rule;
 mod sliding;
 mod sort;
@@ -57,6 +59,7 @@ use filter::{CutShort, QueryError, QueryGuard, Stop};
 use gather::{Target, make_rows, make_sorted_rows};
 use groups::Groups;
 use model::{Field, Filter, Pipe, Record, TimeRange};
+use precision::{Precision, can_be_bounded};
 use record_store::Snapshot;
 use sort::WantedRows;
 use stats::Stats;
@@ -86,6 +89,9 @@ pub struct PipelineResult {
     pub rows: PipelineRows,
     /// True when there are more rows than were asked for.
     pub has_more: bool,
+    /// True when quantiles or distinct counts are estimates, within 1 %, or when `top` may lack a value that is about as
+    /// rare as its last one.
+    pub is_approximate: bool,
     /// How many records were put to the filter.
     pub scanned: u64,
     /// How many of these went into the first pipe that looks at more than one row. Where only the newest are wanted,
@@ -127,6 +133,7 @@ pub struct PipelineRecord {
 pub(crate) struct PipeOutput {
     columns: Vec<Arc<Field>>,
     rows: Vec<Vec<Cell>>,
+    is_approximate: bool,
 }
 
 /// Rows between two pipes.
@@ -136,6 +143,7 @@ struct PipelineState {
     columns: Option<Vec<Arc<Field>>>,
     rows: Vec<Row>,
     has_more: bool,
+    is_approximate: bool,
 }
 
 /// Runs a pipeline.
@@ -161,8 +169,48 @@ fn run(
     regroup: &mut Regroup<'_>,
     guard: &QueryGuard,
 ) -> Result<PipelineResult, QueryError> {
-    let mut plan = Plan::new(request)?;
-    let mut scan = Scan::from_arrivals(snapshot, &plan.filter, Window::from_range(request.range), arrived, guard)?;
+    let input = PipelineInput { snapshot, request, arrived, stop };
+    let (mut result, mut next) = run_once(&input, Precision::Exact, regroup, guard)?;
+    if let Some(precision) = next {
+        // The incomplete result holds the memory that the next scan needs.
+        let work = result.work;
+        drop(result);
+        (result, next) = run_once(&input, precision, regroup, guard)?;
+        result.work = result.work.and(work);
+    }
+    if let Some(precision) = next {
+        let (recounted, _) = run_once(&input, precision, regroup, guard)?;
+        let work = result.work.and(recounted.work);
+        // If time has run out, the counts of the sketch are better than those of a part of the records. They are too low.
+        if recounted.cut_short == result.cut_short {
+            result = recounted;
+        } else {
+            result.cut_short = result.cut_short.or(recounted.cut_short);
+        }
+        result.work = work;
+    }
+    Ok(result)
+}
+
+/// What every scan of a pipeline reads.
+struct PipelineInput<'a> {
+    snapshot: &'a Snapshot,
+    request: &'a PipelineRequest,
+    arrived: ArrivalBounds,
+    stop: Option<Stop>,
+}
+
+/// Scans the records once. Also returns the precision with which another scan would give a better result.
+fn run_once(
+    input: &PipelineInput<'_>,
+    precision: Precision,
+    regroup: &mut Regroup<'_>,
+    guard: &QueryGuard,
+) -> Result<(PipelineResult, Option<Precision>), QueryError> {
+    let PipelineInput { snapshot, request, stop, .. } = *input;
+    let mut plan = Plan { precision, ..Plan::new(request)? };
+    let mut scan =
+        Scan::from_arrivals(snapshot, &plan.filter, Window::from_range(request.range), input.arrived.clone(), guard)?;
     let (targets, mut progress) = gather::gather(&mut scan, &mut plan, request, guard)?;
     progress.stop = Stop::first([progress.stop, stop]);
     if progress.stop == Some(Stop::Cancelled) {
@@ -174,7 +222,18 @@ fn run(
     let mut state = PipelineState { columns: plan.columns.clone(), ..PipelineState::default() };
     let mut memory = None;
     let late_guard = guard.later(PIPES_GRACE);
-    if let Some((mut target, mut held)) = gather::merge(targets, &mut progress, &scan.sources, &late_guard) {
+    let may_bound = matches!(plan.precision, Precision::Exact) && plan.rest.first().is_some_and(can_be_bounded);
+    // Exact values that did not fit are not worth merging.
+    let is_abandoned = may_bound && progress.stop == Some(Stop::OUT_OF_MEMORY);
+    let mut next = None;
+    if !is_abandoned
+        && let Some((mut target, mut held)) = gather::merge(targets, &mut progress, &scan.sources, &late_guard)
+    {
+        if let Target::Groups(Groups::Top(top)) = &target
+            && progress.stop.is_none()
+        {
+            next = top.candidates().map(|candidates| Precision::Recount(Arc::new(candidates)));
+        }
         let regrouped = match &mut target {
             Target::Groups(Groups::Stats(stats)) => regroup(stats, &late_guard, &mut held),
             Target::Groups(_) | Target::Sort(_) | Target::First(_) | Target::Newest(_) => Ok(()),
@@ -193,15 +252,20 @@ fn run(
         }
         memory = Some(held.settle());
     }
-    Ok(PipelineResult {
+    if may_bound && progress.stop == Some(Stop::OUT_OF_MEMORY) {
+        next = Some(Precision::Bounded);
+    }
+    let result = PipelineResult {
         has_more: state.has_more,
+        is_approximate: state.is_approximate,
         rows: state_rows(state),
         scanned: progress.scanned,
         matched: progress.matched,
         cut_short: scan.cut_short(progress.stop)?.into_iter().chain(run.flaw).min(),
         work: scan.sources.work().and(run.work),
         _memory: memory,
-    })
+    };
+    Ok((result, next))
 }
 
 /// The pipes of a request, taken apart.
@@ -215,6 +279,7 @@ struct Plan {
     rest: Vec<Pipe>,
     /// One more than is shown, which tells whether there are more.
     rows_max: usize,
+    precision: Precision,
 }
 
 impl Plan {
@@ -225,6 +290,7 @@ impl Plan {
             columns: None,
             rest: Vec::new(),
             rows_max: request.rows_max.saturating_add(1),
+            precision: Precision::Exact,
         };
         let mut pipes = request.pipes.iter();
         for pipe in pipes.by_ref() {
@@ -443,6 +509,7 @@ fn sides(before: u32, after: u32) -> Sides {
 impl PipelineState {
     /// What was charged for the rows covers this form of them.
     fn become_table(&mut self, made: PipeOutput) {
+        self.is_approximate |= made.is_approximate;
         let columns = made.columns;
         self.rows = made
             .rows

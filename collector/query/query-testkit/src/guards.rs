@@ -71,7 +71,12 @@ impl Clock for StoppedClock {
 
 /// A guard whose clock stands, and whose query is shared among three workers: for what gives itself some seconds.
 pub fn standing_guard() -> QueryGuard {
-    let memory = MemoryBudget::new(1 << 40);
+    guard_with_memory(1 << 40)
+}
+
+/// Like [`standing_guard`], with this much memory.
+pub fn guard_with_memory(bytes: u64) -> QueryGuard {
+    let memory = MemoryBudget::new(bytes);
     QueryGuard::new(Arc::new(StoppedClock), Duration::MAX, Arc::default(), memory)
         .with_worker_pool(Arc::new(ThreeWorkers))
         .with_worker_per_group()

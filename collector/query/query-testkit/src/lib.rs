@@ -11,6 +11,8 @@ mod records;
 mod stores;
 
 pub use datasets::{Dataset, dataset, range};
-pub use guards::{SteppingClock, StoppedClock, build_guard, guard_with_grace, standing_guard, unlimited_guard};
+pub use guards::{
+    SteppingClock, StoppedClock, build_guard, guard_with_grace, guard_with_memory, standing_guard, unlimited_guard,
+};
 pub use records::{NOW, TENANT, exact, record, record_with, text};
 pub use stores::{build_sealed_snapshot, build_snapshot, check_search, new_logs, store_with_parts};

@@ -46,7 +46,7 @@ mod suite_limits {
         let dir = tempfile::tempdir().unwrap();
         let mut config = config();
         config.wal.segment_size.0 = 8 * basics::MIB;
-        config.query.concurrency = 1;
+        config.query.concurrency = Some(1);
         let collector = Collector::start(&config, context(dir.path())).await.unwrap();
         let Addresses { otlp_http, web, .. } = collector.addresses();
         send_much(otlp_http).await;

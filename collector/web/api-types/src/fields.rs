@@ -33,6 +33,9 @@ pub struct FieldUsage {
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct FieldValues<C = Value> {
+    /// The values did not fit the memory, so rare ones may be missing. Absent otherwise.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub approximate: bool,
     pub field: String,
     /// There are more values than `limit`.
     pub has_more: bool,

@@ -66,6 +66,10 @@ pub struct QueryRecords<R = Value> {
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct QuerySummary {
+    /// Exact figures did not fit the memory. Quantiles and distinct counts are within 1 %, and `top` may lack rare values.
+    /// Absent when all figures are exact.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub approximate: bool,
     #[serde(flatten)]
     pub cut_short: Completeness,
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -77,6 +77,6 @@ pub struct RowGroupCounts {
     /// Of these, the ones whose message texts were not needed: shapes or other columns decided.
     pub read_without_texts: u64,
     pub skipped_by_time: u64,
-    /// Skipped because their index shows that no word or letters match.
+    /// Skipped because their index shows that no word, stream or field name matches.
     pub skipped_by_words: u64,
 }

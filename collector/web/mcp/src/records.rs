@@ -33,6 +33,9 @@ pub(crate) fn search(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
     report.note_completeness(response.completeness());
     if let QueryResponse::Table(table) = &response {
         report.has_more = table.summary.has_more;
+        if table.summary.approximate {
+            report.leave_out("The result is approximate: quantiles and distinct counts are within 1%, and `top` may lack rare values.");
+        }
         let rows: Value = table.rows.iter().map(|row| cells(&mut report, row)).collect();
         // A field that no record has gives no group, or a single one without a value.
         if table.rows.len() <= 1 && table.rows.iter().flatten().next().is_none_or(Value::is_null) {
@@ -124,6 +127,9 @@ pub(crate) fn fields(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
         let response: FieldValues = from_slice(&bodies[0])?;
         report.has_more = response.has_more;
         report.note_completeness(&response.effort.cut_short);
+        if response.approximate {
+            report.leave_out("The values were too many to count, so rare ones may be missing.");
+        }
         report.add("values", response.values);
         report.add("matched", response.matched);
         return Ok(report);

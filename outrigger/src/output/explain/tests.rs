@@ -16,7 +16,7 @@ fn an_explanation_is_reported_in_lines() {
     let lines: Vec<&str> = text.lines().collect();
     assert_eq!(lines[0], "explain: scanned 500 records in 1.2 ms");
     assert_eq!(lines[2], "explain: on disk: 3 parts, 1 skipped by time");
-    let groups = "3, 0 skipped by time, 2 by the text index, 4 precounted, 0 not reached";
+    let groups = "3, 0 skipped by time, 2 by the index, 4 precounted, 0 not reached";
     assert_eq!(lines[3], format!("explain: row groups in the remaining parts: {groups}"));
     assert_eq!(lines[5], "explain: read from files: 2KiB of indexes, 3MiB of records");
 }

@@ -8,6 +8,7 @@
 use super::chunk::{Chunk, ChunkReader};
 use super::first::{CandidatePool, First};
 use super::groups::Groups;
+use super::precision::Precision;
 use super::sort::{Sorter, WantedRows};
 use super::step::{Reads, RowStep, run_all};
 use super::tally::Tables;
@@ -48,6 +49,7 @@ pub(super) fn gather(
         rows_max: plan.rows_max,
         rate_range: rate_range(scan.range(), request.now),
         tables: Tables::default(),
+        precision: &plan.precision,
         candidates: Arc::default(),
     };
     let mut targets = Vec::new();
@@ -119,6 +121,7 @@ struct TargetTemplate<'a> {
     rows_max: usize,
     rate_range: Option<TimeRange>,
     tables: Tables,
+    precision: &'a Precision,
     candidates: Arc<Mutex<CandidatePool>>,
 }
 
@@ -126,7 +129,7 @@ impl TargetTemplate<'_> {
     fn target(&self) -> Result<Target, QueryError> {
         let Some((pipe, behind)) = self.pipes.split_first() else { return Ok(newest_target(self.rows_max)) };
         if let Some(groups) = groups_for_pipe(pipe, self.rate_range)? {
-            return Ok(Target::Groups(groups.counting_in(&self.tables)));
+            return Ok(Target::Groups(groups.counting_in(&self.tables).with_precision(self.precision)));
         }
         Ok(match pipe {
             Pipe::Sort(keys) => match WantedRows::by(self.pipes, self.rows_max).count {

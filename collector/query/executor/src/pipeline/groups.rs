@@ -2,6 +2,7 @@
 
 use super::chunk::{Chunk, ChunkReader, RowBuffer};
 use super::patterns::Patterns;
+use super::precision::Precision;
 use super::sort::WantedRows;
 use super::stats::Stats;
 use super::tally::Tables;
@@ -39,6 +40,15 @@ impl Groups {
             Groups::Top(top) => Groups::Top(Box::new(top.counting_in(tables.clone()))),
             groups @ (Groups::Stats(_) | Groups::Patterns(_)) => groups,
         }
+    }
+
+    pub(super) fn with_precision(mut self, precision: &Precision) -> Groups {
+        match &mut self {
+            Groups::Stats(stats) => stats.is_bounded = !matches!(precision, Precision::Exact),
+            Groups::Top(top) => top.precision = precision.clone(),
+            Groups::Patterns(_) => {}
+        }
+        self
     }
 
     /// Takes out of the scan the row groups that rollups answer, and adds their counts. The result holds no reservation

@@ -56,6 +56,14 @@ impl<V> KeyMap<V> {
         self.table.len()
     }
 
+    /// Removes all entries, and releases their memory.
+    pub(super) fn release(&mut self, held: &mut HeldMemory<'_>) {
+        let table = std::mem::take(&mut self.table);
+        let long_keys = std::mem::take(&mut self.long_keys);
+        let key_bytes: usize = long_keys.iter().map(|key| key.len().next_multiple_of(16)).sum();
+        held.give_back((table.allocation_size() + long_keys.capacity() * size_of::<Box<[u8]>>() + key_bytes) as u64);
+    }
+
     /// The entries, in no order.
     pub(super) fn iter(&self) -> impl Iterator<Item = (&[u8], &V)> {
         self.table.iter().map(|(key, value)| (key_bytes(key, &self.long_keys), value))

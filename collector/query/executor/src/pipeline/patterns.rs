@@ -127,7 +127,7 @@ impl Patterns {
             ]
         });
         let rows = rows.collect();
-        Ok(super::PipeOutput { rows, columns: columns() })
+        Ok(super::PipeOutput { rows, columns: columns(), is_approximate: false })
     }
 }
 

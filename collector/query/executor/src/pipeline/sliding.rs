@@ -3,7 +3,8 @@
 //! The records are counted into buckets whose width divides both the window and the step. The buckets of each window
 //! are added up, and the result goes through the pipes after the `stats`.
 //!
-//! Always true: each result equals that of [`super::rule_pipeline`] over its window.
+//! Always true: each result equals that of [`super::rule_pipeline`] over its window. Only that one falls back to
+//! sketches when memory is short.
 
 use super::gather::{self, Target};
 use super::groups::Groups;

@@ -8,8 +8,10 @@
 //! Start at [`Stats::add`].
 
 mod aggregate;
+mod distinct;
 mod exact_sum;
 mod measured;
+mod quantile_sketch;
 mod statistic;
 mod texts;
 
@@ -46,6 +48,8 @@ pub(crate) struct Stats {
     /// The memory of a group without its values. It includes a row of the result, which is built before anything is
     /// released.
     group_bytes: usize,
+    /// Groups with many values get sketches.
+    pub(super) is_bounded: bool,
 }
 
 impl Stats {
@@ -68,6 +72,7 @@ impl Stats {
             keys: KeyMap::default(),
             group_bytes: 2 * (row_bytes + aggregates.iter().map(Aggregate::group_bytes).sum::<usize>()),
             aggregates,
+            is_bounded: false,
         })
     }
 
@@ -146,6 +151,9 @@ impl Stats {
         }
         for (aggregate, function) in self.aggregates.iter_mut().zip(&self.functions) {
             result = result.and(aggregate.add(chunk, function_field(function), &groups, held));
+            if self.is_bounded {
+                result = result.and(by_class.iter().try_for_each(|group| aggregate.bound(*group, held)));
+            }
         }
         *added += chunk.weights[..groups.len()].iter().sum::<u64>();
         result
@@ -173,6 +181,10 @@ impl Stats {
             let group = self.group(key, guard, held)?;
             for (aggregate, other) in self.aggregates.iter_mut().zip(&other.aggregates) {
                 aggregate.absorb(group, other, from, held)?;
+                if self.is_bounded {
+                    guard.check()?;
+                    aggregate.bound(group, held)?;
+                }
             }
         }
         Ok(())
@@ -206,7 +218,8 @@ impl Stats {
             row.extend(self.aggregates.iter_mut().map(|aggregate| aggregate.finish(group, seconds)));
             best.offer(&mut row, guard)?;
         }
-        Ok(super::PipeOutput { rows: best.into_sorted(guard)?, columns: self.columns })
+        let is_approximate = self.is_bounded && self.aggregates.iter().any(Aggregate::has_sketch);
+        Ok(super::PipeOutput { rows: best.into_sorted(guard)?, columns: self.columns, is_approximate })
     }
 }
 
@@ -297,7 +310,7 @@ impl Buckets {
             let cells = self.groups.get(group).into_iter().flatten().cloned();
             cells.chain(sums.iter_mut().map(|sum| sum.finish(number, seconds))).collect()
         });
-        Ok(super::PipeOutput { rows: rows.collect(), columns: self.columns.clone() })
+        Ok(super::PipeOutput { rows: rows.collect(), columns: self.columns.clone(), is_approximate: false })
     }
 }
 

@@ -1,5 +1,6 @@
 //! Pipelines over a store, against plain maps over all of its records.
 
+mod bounded;
 mod columns;
 mod damage;
 mod page;
@@ -448,7 +449,7 @@ fn more_groups_than_memory_are_cut_short_and_the_memory_comes_back() {
     let snapshot = build_snapshot(&records);
     for query in [
         "| stats count() by id",
-        "| stats count_distinct(id)",
+        "| stats count_distinct(id) by id",
         "| top 10000 by id",
         "| sort by id",
         "| limit 100000 | stats count() by id",
@@ -587,7 +588,5 @@ mod suite_properties {
             got.iter().all(|(id, count)| most.get(id).is_some_and(|most| count <= most)),
             "none is counted too often"
         );
-        let (result, _) = ask("| stats count_distinct(id)", &build_guard(1 << 30, MEMORY));
-        assert_eq!(result.cut_short, Some(CutShort::Memory));
     }
 }

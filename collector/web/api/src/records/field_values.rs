@@ -83,6 +83,7 @@ fn values(ctx: &QueryContext<'_>, params: ValuesParams) -> Result<BufferedRespon
         PipelineRows::Records(_) => Vec::new(),
     };
     ctx.json(&FieldValues {
+        approximate: response.is_approximate,
         field: search_lang::field_name(&field, present.signal),
         has_more: response.has_more,
         matched: response.matched,

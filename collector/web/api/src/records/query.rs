@@ -137,6 +137,7 @@ struct SearchOutput {
 fn summary(output: SearchOutput, is_explained: bool, took: Duration) -> QuerySummary {
     let SearchOutput { result, fetches, nothing, lacks } = output;
     QuerySummary {
+        approximate: result.is_approximate,
         cut_short: lacks.with(result.cut_short),
         explain: is_explained.then(|| build_explanation(&result.work, fetches)),
         has_more: result.has_more,

@@ -3,7 +3,8 @@
 use super::super::cell::{Cell, CellRef};
 use super::super::chunk::Chunk;
 use super::super::column::Column;
-use super::super::keys::{KeyMap, in_batches, prefetch};
+use super::super::keys::{in_batches, prefetch};
+use super::distinct::DistinctValues;
 use super::measured::{RunningStat, add_column};
 use super::statistic::Statistic;
 use crate::scan::HeldMemory;
@@ -15,7 +16,7 @@ use model::{Field, StatFunction, Value};
 pub(super) enum Aggregate {
     Count(Vec<u64>),
     Rate(Vec<u64>),
-    Distinct(Vec<KeyMap<()>>),
+    Distinct(Vec<DistinctValues>),
     Numeric { empty: Statistic, stats: Vec<RunningStat> },
 }
 
@@ -38,7 +39,7 @@ impl Aggregate {
     pub(super) fn group_bytes(&self) -> usize {
         match self {
             Aggregate::Count(_) | Aggregate::Rate(_) => size_of::<u64>(),
-            Aggregate::Distinct(_) => size_of::<KeyMap<()>>(),
+            Aggregate::Distinct(_) => size_of::<DistinctValues>(),
             Aggregate::Numeric { .. } => size_of::<RunningStat>(),
         }
     }
@@ -47,7 +48,7 @@ impl Aggregate {
     pub(super) fn resize(&mut self, group_count: usize) {
         match self {
             Aggregate::Count(counts) | Aggregate::Rate(counts) => counts.resize(group_count, 0),
-            Aggregate::Distinct(sets) => sets.resize_with(group_count, KeyMap::default),
+            Aggregate::Distinct(sets) => sets.resize_with(group_count, DistinctValues::default),
             Aggregate::Numeric { empty, stats } => stats.resize_with(group_count, || RunningStat::new(empty)),
         }
     }
@@ -72,7 +73,7 @@ impl Aggregate {
                     unrepeated(column, groups).into_iter(),
                     |row| [column.cell(row)],
                     |keys| {
-                        prefetch(keys.iter().map(|(row, key)| (&sets[groups[*row]], *key)));
+                        prefetch(keys.iter().map(|(row, key)| (&sets[groups[*row]].exact, *key)));
                         keys.iter().try_for_each(|(row, key)| sets[groups[*row]].insert(key, held))
                     },
                 )?;
@@ -96,18 +97,30 @@ impl Aggregate {
                 counts[group] += more[from];
                 Ok(())
             }
-            (Aggregate::Distinct(sets), Aggregate::Distinct(more)) => {
-                for (key, ()) in more[from].iter() {
-                    sets[group].insert(key, held)?;
-                }
-                Ok(())
-            }
+            (Aggregate::Distinct(sets), Aggregate::Distinct(more)) => sets[group].absorb(&more[from], held),
             (Aggregate::Numeric { empty, stats }, Aggregate::Numeric { stats: more, .. }) => {
                 stats[group].absorb(&more[from], empty, held)
             }
             (Aggregate::Count(_) | Aggregate::Rate(_) | Aggregate::Distinct(_) | Aggregate::Numeric { .. }, _) => {
                 unreachable!("both are of one function")
             }
+        }
+    }
+
+    /// Replaces the values of a group by a sketch if they are many.
+    pub(super) fn bound(&mut self, group: usize, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
+        match self {
+            Aggregate::Count(_) | Aggregate::Rate(_) => Ok(()),
+            Aggregate::Distinct(sets) => sets[group].bound(held),
+            Aggregate::Numeric { stats, .. } => stats[group].bound(held),
+        }
+    }
+
+    pub(super) fn has_sketch(&self) -> bool {
+        match self {
+            Aggregate::Count(_) | Aggregate::Rate(_) => false,
+            Aggregate::Distinct(sets) => sets.iter().any(DistinctValues::has_sketch),
+            Aggregate::Numeric { stats, .. } => stats.iter().any(RunningStat::has_sketch),
         }
     }
 
@@ -119,7 +132,7 @@ impl Aggregate {
             Aggregate::Rate(counts) => {
                 seconds.map_or(Cell::Missing, |seconds| Cell::Value(Value::Double(counts[group] as f64 / seconds)))
             }
-            Aggregate::Distinct(sets) => Cell::from_count(sets[group].len() as u64),
+            Aggregate::Distinct(sets) => Cell::from_count(sets[group].count()),
             Aggregate::Numeric { stats, .. } => stats[group].finish(),
         }
     }

@@ -123,6 +123,22 @@ impl RunningStat {
         Ok(())
     }
 
+    /// Replaces the numbers of quantiles by sketches if they are many. Times stay exact, because 1 % of a time is months.
+    pub(super) fn bound(&mut self, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
+        if !self.is_of_times {
+            self.plain.bound(held)?;
+        }
+        for of_kind in self.amounts.iter_mut().flat_map(|amounts| &mut **amounts) {
+            of_kind.statistic.bound(held)?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn has_sketch(&self) -> bool {
+        let mut amounts = self.amounts.iter().flat_map(|amounts| &**amounts);
+        self.plain.is_sketch() || amounts.any(|of_kind| of_kind.statistic.is_sketch())
+    }
+
     pub(super) fn finish(&mut self) -> Cell {
         let amounts = self.amounts.iter_mut().flat_map(|amounts| &mut **amounts);
         let most = amounts.rev().max_by_key(|of_kind| of_kind.count).filter(|of_kind| of_kind.count > self.numbers);

@@ -1,6 +1,8 @@
-//! One figure over the numbers of one group. All are exact; what is remembered for them is charged.
+//! One figure over the numbers of one group. All but a sketch are exact; what is remembered for them is charged.
 
 use super::exact_sum::ExactSum;
+use super::quantile_sketch::QuantileSketch;
+use crate::limits::EXACT_NUMBERS_MAX;
 use crate::scan::HeldMemory;
 use filter::{Number, Stop};
 use std::cmp::Ordering;
@@ -16,6 +18,10 @@ pub(super) enum Statistic {
     Quantile {
         share: f64,
         numbers: [Vec<i64>; 2],
+    },
+    Sketch {
+        share: f64,
+        sketch: Box<QuantileSketch>,
     },
 }
 
@@ -42,12 +48,16 @@ impl Statistic {
                 held.reserve(numbers, 1)?;
                 numbers.push(number);
             }
+            Statistic::Sketch { sketch, .. } => sketch.add(number, held)?,
         }
         Ok(())
     }
 
     /// Adds another figure of the same function.
     pub(super) fn absorb(&mut self, other: &Statistic, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
+        if other.is_sketch() {
+            self.become_sketch(held)?;
+        }
         match (self, other) {
             (Statistic::Sum(sum), Statistic::Sum(more)) | (Statistic::Average(sum), Statistic::Average(more)) => {
                 sum.absorb(more, held)
@@ -61,7 +71,9 @@ impl Statistic {
                 }
                 Ok(())
             }
-            (_, Statistic::Sum(_) | Statistic::Average(_) | Statistic::Quantile { .. }) => {
+            (Statistic::Sketch { sketch, .. }, Statistic::Quantile { numbers, .. }) => add_all(sketch, numbers, held),
+            (Statistic::Sketch { sketch, .. }, Statistic::Sketch { sketch: more, .. }) => sketch.absorb(more, held),
+            (_, Statistic::Sum(_) | Statistic::Average(_) | Statistic::Quantile { .. } | Statistic::Sketch { .. }) => {
                 unreachable!("both are of one function")
             }
         }
@@ -74,21 +86,54 @@ impl Statistic {
             Statistic::Average(sum) => sum.average().map(Number::Double),
             Statistic::Min(number) | Statistic::Max(number) => *number,
             Statistic::Quantile { share, numbers } => quantile(numbers, *share),
+            Statistic::Sketch { share, sketch } => sketch.nth(quantile_index(sketch.count(), *share)?),
         }
     }
+
+    /// Replaces the numbers of a quantile by a sketch if they are many.
+    pub(super) fn bound(&mut self, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
+        if let Statistic::Quantile { numbers: [ints, doubles], .. } = self
+            && ints.len() + doubles.len() > EXACT_NUMBERS_MAX
+        {
+            self.become_sketch(held)?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn is_sketch(&self) -> bool {
+        matches!(self, Statistic::Sketch { .. })
+    }
+
+    fn become_sketch(&mut self, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
+        let Statistic::Quantile { share, numbers } = self else { return Ok(()) };
+        held.take(size_of::<QuantileSketch>() as u64)?;
+        let mut sketch = Box::new(QuantileSketch::new());
+        add_all(&mut sketch, numbers, held)?;
+        held.give_back(numbers.iter().map(|list| (list.capacity() * size_of::<i64>()) as u64).sum());
+        *self = Statistic::Sketch { share: *share, sketch };
+        Ok(())
+    }
+}
+
+fn add_all(sketch: &mut QuantileSketch, numbers: &[Vec<i64>; 2], held: &mut HeldMemory<'_>) -> Result<(), Stop> {
+    let [ints, doubles] = numbers;
+    for number in ints.iter().copied().map(Number::Int).chain(doubles.iter().copied().map(decode_double)) {
+        sketch.add(number, held)?;
+    }
+    Ok(())
+}
+
+/// The index of a quantile among `count` ascending numbers; `None` without numbers.
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a share from 0 to 1 of a count")]
+fn quantile_index(count: usize, share: f64) -> Option<usize> {
+    let rank = (share * count as f64).ceil() as usize;
+    Some(rank.saturating_sub(1).min(count.checked_sub(1)?))
 }
 
 /// The smallest number that at least this share of the numbers does not exceed.
 fn quantile([ints, doubles]: &mut [Vec<i64>; 2], share: f64) -> Option<Number> {
     let count = ints.len() + doubles.len();
-    let last = count.checked_sub(1)?;
-    #[expect(
-        clippy::cast_possible_truncation,
-        clippy::cast_sign_loss,
-        reason = "a share from 0 to 1 of a count that fits memory"
-    )]
-    let rank = (share * count as f64).ceil() as usize;
-    let index = rank.saturating_sub(1).min(last);
+    let index = quantile_index(count, share)?;
     if doubles.is_empty() {
         return Some(Number::Int(*ints.select_nth_unstable(index).1));
     }
@@ -96,7 +141,7 @@ fn quantile([ints, doubles]: &mut [Vec<i64>; 2], share: f64) -> Option<Number> {
         return Some(decode_double(*doubles.select_nth_unstable(index).1));
     }
     // The result is among the greatest of each list, which are few for the usual shares.
-    let above = last - index;
+    let above = count - 1 - index;
     let mut ints = descending(ints, above).map(Number::Int).peekable();
     let mut doubles = descending(doubles, above).map(decode_double).peekable();
     std::iter::from_fn(|| {

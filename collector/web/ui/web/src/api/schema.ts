@@ -3649,6 +3649,8 @@ export interface components {
             };
         };
         FieldValues: {
+            /** @description The values did not fit the memory, so rare ones may be missing. Absent otherwise. */
+            approximate?: boolean;
             cut_short: components["schemas"]["CutShortReason"];
             explain?: components["schemas"]["Explanation"];
             field: string;
@@ -4647,6 +4649,11 @@ export interface components {
         /** @description A table or records, depending on the pipes. */
         QueryAnswer: components["schemas"]["QueryTable"] | components["schemas"]["QueryRecords"] | components["schemas"]["SearchAnswer"];
         QueryRecords: {
+            /**
+             * @description Exact figures did not fit the memory. Quantiles and distinct counts are within 1 %, and `top` may lack rare values.
+             *     Absent when all figures are exact.
+             */
+            approximate?: boolean;
             cut_short: components["schemas"]["CutShortReason"];
             explain?: components["schemas"]["Explanation"];
             /** @description There are more rows than `limit`. */
@@ -4706,6 +4713,11 @@ export interface components {
             start: number;
         };
         QueryTable: {
+            /**
+             * @description Exact figures did not fit the memory. Quantiles and distinct counts are within 1 %, and `top` may lack rare values.
+             *     Absent when all figures are exact.
+             */
+            approximate?: boolean;
             columns: string[];
             cut_short: components["schemas"]["CutShortReason"];
             explain?: components["schemas"]["Explanation"];
@@ -4939,7 +4951,7 @@ export interface components {
             skipped_by_time: number;
             /**
              * Format: uint64
-             * @description Skipped because their index shows that no word or letters match.
+             * @description Skipped because their index shows that no word, stream or field name matches.
              */
             skipped_by_words: number;
         };
