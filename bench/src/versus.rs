@@ -10,6 +10,7 @@
 mod counts;
 mod duckdb;
 mod input;
+mod mixed_fleet;
 mod queries;
 mod request_lines;
 mod requests;
@@ -25,7 +26,6 @@ use crate::machine;
 use crate::process::{process_cpu, process_peak_memory_kib};
 use crate::report::{Report, scratch_dir};
 use crate::stats::{median, millis, seconds_per_million};
-use basics::Timestamp;
 use duckdb::DuckDb;
 use input::Input;
 use model::TimeRange;
@@ -67,13 +67,14 @@ pub fn run(settings: &VersusSettings) -> io::Result<()> {
         for round in 0..settings.rounds {
             let mut sides = Vec::new();
             for (name, program) in programs.iter().cycle().skip(round).take(programs.len()) {
-                let side = Side::start(name, program, &dir.join(format!("{}-{name}-{round}", workload.name())))?;
+                let side =
+                    Side::start(name, program, input.days, &dir.join(format!("{}-{name}-{round}", workload.name())))?;
                 eprintln!(
                     "bench versus: round {round}, sending {} lines to {name}, process {}",
                     workload.name(),
                     side.id()
                 );
-                let took = side.send_all(&input)?;
+                let took = side.send_all(&input.routes, &input.requests)?;
                 report.line(&format!("round {round}: {name} took all requests in {:.1} s", took.as_secs_f64()));
                 sides.push(side);
             }
@@ -118,32 +119,49 @@ fn measure(sides: &[Side], input: &Input, table: &mut Table, report: &mut Report
         ));
     }
     let ours = sides.iter().find(|side| side.name == OURS).expect("this build is a side");
-    let mut duckdb = DuckDb::start(&ours.store, input.start.saturating_add(DAY))?;
+    let range = TimeRange { start: input.start, end: input.start.saturating_add(DAY * input.days) };
+    let mut forms = input.queries.iter().flat_map(|query| &query.runs[0].forms);
+    let has_sql = forms.any(|(language, _)| *language == Language::Sql);
+    let mut duckdb = has_sql.then(|| DuckDb::start(&ours.store, range.end)).transpose()?;
     wake_machine();
     for query in &input.queries {
         let kind = if query.is_summarized { RowKind::Query } else { RowKind::IndexedCount };
-        for (side, cpu_ms) in run_in_turns(sides, &mut duckdb, query, input.start, report)? {
+        for (side, cpu_ms) in run_in_turns(sides, duckdb.as_mut(), query, range, report)? {
             table.add(kind, &format!("{}, CPU ms", query.name), side, cpu_ms);
+        }
+    }
+    if let Some(fresh) = &input.fresh {
+        for side in sides {
+            side.send_all(&input.routes, &fresh.requests)?;
+        }
+        // VictoriaLogs needs a moment to make new lines searchable, and then merges them.
+        for side in sides.iter().filter(|side| side.name == VICTORIA_LOGS) {
+            side.wait_flushed(0)?;
+        }
+        for query in &fresh.queries {
+            for (side, cpu_ms) in run_in_turns(sides, None, query, fresh.range, report)? {
+                table.add(RowKind::Query, &format!("{}, CPU ms", query.name), side, cpu_ms);
+            }
         }
     }
     for side in sides {
         table.add(RowKind::Cost, "peak memory, MiB", side.name, mib(process_peak_memory_kib(side.id())?));
     }
-    run_in_turns(sides, &mut duckdb, &counts::count_all(input.records), input.start, report).map(drop)
+    run_in_turns(sides, None, &counts::count_all(input.records), range, report).map(drop)
 }
 
 /// Checks every answer, and returns the median CPU time of each side's fastest form, in milliseconds.
 fn run_in_turns(
     sides: &[Side],
-    duckdb: &mut DuckDb,
+    mut duckdb: Option<&mut DuckDb>,
     query: &Query,
-    start: Timestamp,
+    whole: TimeRange,
     report: &mut Report,
 ) -> io::Result<BTreeMap<&'static str, f64>> {
     let mut times_ms: BTreeMap<(usize, &'static str), Vec<f64>> = BTreeMap::new();
     for (number, run) in (0..).zip(&query.runs) {
         // No request is sent twice, so a cache of responses would not help.
-        let range = TimeRange { start, end: start.saturating_add(DAY - Duration::from_millis(number)) };
+        let range = TimeRange { end: whole.end.saturating_sub(Duration::from_millis(number)), ..whole };
         let mut right = run.count.map(ResultTable::from_count);
         for (form, (language, text)) in run.forms.iter().enumerate() {
             let mut responses = Vec::new();
@@ -154,12 +172,21 @@ fn run_in_turns(
                     responses.push((side.name, with_cpu_ms(side.id(), request)?));
                 }
             }
-            if *language == Language::Sql {
+            if *language == Language::Sql
+                && let Some(duckdb) = &mut duckdb
+            {
                 responses.push((DUCKDB, with_cpu_ms(duckdb.id(), || duckdb.query(text))?));
             }
             for (side, (response, cpu_ms)) in responses {
+                // An older build may not finish an aggregation. It then has no figure for that query.
+                if side == BEFORE && response.contains(r#""cut_short":""#) {
+                    report.line(&format!("{side} did not finish {text}"));
+                    continue;
+                }
+                let is_approximate = response.contains(r#""approximate":true"#);
                 let wrong = |found: &str| io::Error::other(format!("{side} answered `{text}` with {found:.500}"));
                 let response = ResultTable::read(*language, &response).ok_or_else(|| wrong(&response))?;
+                let response = if is_approximate { response.approximate() } else { response };
                 if let Some(difference) = right.as_ref().and_then(|right| response.difference(right, *language, text)) {
                     return Err(wrong(&difference));
                 }

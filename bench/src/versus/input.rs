@@ -1,15 +1,18 @@
 //! The requests and queries of a workload. All are made in advance, so that making them does not compete with a side.
 
 use super::counts;
+use super::mixed_fleet::MixedFleet;
 use super::queries::{self, Query};
 use super::request_lines::{self, Line};
 use super::requests;
 use super::settings::{VersusSettings, Workload};
-use crate::day::{Day, Route, yesterday};
+use crate::day::{DAY, Day, Route, yesterday};
 use crate::lines::sent::Lines;
 use crate::report::Report;
 use basics::Timestamp;
+use model::TimeRange;
 use std::io;
+use std::time::Duration;
 
 const TEXT_RECORDS_DEFAULT: u64 = 2_000_000;
 const FIELD_RECORDS_DEFAULT: u64 = 1_000_000;
@@ -20,16 +23,36 @@ const PROTOBUF: &str = "application/x-protobuf";
 const OTLP: Route<'_> = ("/v1/logs", PROTOBUF);
 const JSON_LINES: Route<'_> = ("/insert/jsonline?_stream_fields=service&_time_field=time&_msg_field=msg", PROTOBUF);
 
+const LINES_BY_POD: Route<'_> =
+    ("/insert/jsonline?_stream_fields=service,pod&_time_field=time&_msg_field=msg", PROTOBUF);
+/// This many lines fit into a head, and arrive within this time.
+const FRESH_RECORDS: u64 = 150_000;
+const FRESH_TIME: Duration = Duration::from_secs(300);
+
+/// The same records for each side.
+pub(super) struct Requests {
+    pub(super) ours: Vec<Vec<u8>>,
+    /// What VictoriaLogs gets instead.
+    pub(super) peers: Option<Vec<Vec<u8>>>,
+}
+
+/// Records that arrive after all other queries, and the queries for them.
+pub(super) struct FreshInput {
+    pub(super) requests: Requests,
+    pub(super) range: TimeRange,
+    pub(super) queries: Vec<Query>,
+}
+
 /// What every side gets.
 pub(super) struct Input {
-    pub(super) requests: Vec<Vec<u8>>,
-    /// What VictoriaLogs gets instead.
-    pub(super) peer_requests: Option<Vec<Vec<u8>>>,
+    pub(super) requests: Requests,
     /// Where Outrigger takes the requests, and where VictoriaLogs does.
     pub(super) routes: [Route<'static>; 2],
     pub(super) records: u64,
-    /// The start of the day that holds all records.
+    /// The start of the days that hold all records but the fresh ones.
     pub(super) start: Timestamp,
+    pub(super) days: u32,
+    pub(super) fresh: Option<FreshInput>,
     pub(super) queries: Vec<Query>,
 }
 
@@ -40,13 +63,14 @@ impl Input {
         let generate = |encode: &dyn Fn(&[Line]) -> Vec<u8>| request_lines::generate(records, start, encode);
         let with_fields = |render: fn(&Line) -> String, replacements: &[(&str, &str)]| {
             let queries = queries::read("fields.txt", replacements)?;
-            let requests = generate(&|lines| requests::otlp(lines, render));
-            let peer_requests = Some(generate(&requests::json_lines));
-            Ok(Input { requests, peer_requests, routes: [OTLP, JSON_LINES], records, start, queries })
+            let ours = generate(&|lines| requests::otlp(lines, render));
+            let requests = Requests { ours, peers: Some(generate(&requests::json_lines)) };
+            Ok(Input { requests, routes: [OTLP, JSON_LINES], records, start, days: 1, fresh: None, queries })
         };
         let same = |encode: fn(&[Line]) -> Vec<u8>, paths: [&'static str; 2], content_type| {
             let routes = paths.map(|path| (path, content_type));
-            Ok(Input { requests: generate(&encode), peer_requests: None, routes, records, start, queries: Vec::new() })
+            let requests = Requests { ours: generate(&encode), peers: None };
+            Ok(Input { requests, routes, records, start, days: 1, fresh: None, queries: Vec::new() })
         };
         let push = ["/loki/api/v1/push", "/insert/loki/api/v1/push"];
         let bulk = ["/_bulk", "/insert/elasticsearch/_bulk?_stream_fields=service&_time_field=time&_msg_field=msg"];
@@ -54,10 +78,30 @@ impl Input {
             Workload::Json => with_fields(Line::json, &[]),
             Workload::Logfmt => with_fields(Line::logfmt, AS_LOGFMT),
             Workload::Text => Input::from_text(settings, report),
+            Workload::Mixed => Input::from_mixed_fleet(settings, records, report),
             Workload::Loki => same(requests::loki_protobuf, push, PROTOBUF),
             Workload::LokiJson => same(requests::loki_json, push, "application/json"),
             Workload::Bulk => same(requests::bulk, bulk, "application/x-ndjson"),
         }
+    }
+
+    fn from_mixed_fleet(settings: &VersusSettings, records: u64, report: &mut Report) -> io::Result<Input> {
+        let mut fleet = MixedFleet::new(settings.seed);
+        report.line(&fleet.describe());
+        let days = settings.days;
+        let end = yesterday();
+        let start = end.saturating_sub(DAY * days);
+        let requests = fleet.generate(records, TimeRange { start, end });
+        let names = fleet.query_names();
+        let replacements: Vec<_> = names.iter().map(|(name, text)| (*name, text.as_str())).collect();
+        let range = TimeRange { start: end, end: end.saturating_add(FRESH_TIME) };
+        let fresh = FreshInput {
+            requests: fleet.generate(FRESH_RECORDS, range),
+            range,
+            queries: queries::read("mixed-fresh.txt", &replacements)?,
+        };
+        let queries = queries::read("mixed.txt", &replacements)?;
+        Ok(Input { requests, routes: [OTLP, LINES_BY_POD], records, start, days, fresh: Some(fresh), queries })
     }
 
     fn from_text(settings: &VersusSettings, report: &mut Report) -> io::Result<Input> {
@@ -77,6 +121,7 @@ impl Input {
         queries.extend(queries::read("text.txt", &[("WORD", &word)])?);
         let routes = [OTLP, ("/insert/opentelemetry/v1/logs", PROTOBUF)];
         let start = lines.start();
-        Ok(Input { requests: otlp, peer_requests: None, routes, records: lines.records(), start, queries })
+        let requests = Requests { ours: otlp, peers: None };
+        Ok(Input { requests, days: 1, fresh: None, routes, records: lines.records(), start, queries })
     }
 }

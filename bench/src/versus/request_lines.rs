@@ -15,7 +15,7 @@ pub(super) const SERVICES: [&str; 16] = [
 const USERS: usize = 100_000;
 const PLANS: [&str; 5] = ["free", "free", "free", "pro", "team"];
 /// The id of the line in the middle of the day, which a query looks up.
-const KNOWN_REQUEST_ID: u64 = 0x5c1f_0e7a_9b3d_2468;
+pub(super) const KNOWN_REQUEST_ID: u64 = 0x5c1f_0e7a_9b3d_2468;
 
 /// The values of one line.
 pub(super) struct Line {
@@ -97,7 +97,7 @@ impl Line {
 }
 
 /// Draws by the Box-Muller transform. The 99th percentile is about six times the median.
-fn log_normal(median: f64, random: &mut Random) -> f64 {
+pub(super) fn log_normal(median: f64, random: &mut Random) -> f64 {
     let normal = (-2.0 * (1.0 - random.fraction()).ln()).sqrt() * (TAU * random.fraction()).cos();
     median * (0.75 * normal).exp()
 }

@@ -13,7 +13,11 @@ const QUANTILE_TOLERANCE: f64 = 0.15;
 
 /// Sorted rows of sorted cells.
 #[derive(Debug)]
-pub(super) struct ResultTable(Vec<Vec<Cell>>);
+pub(super) struct ResultTable {
+    rows: Vec<Vec<Cell>>,
+    /// The share by which its numbers may be off.
+    tolerance: f64,
+}
 
 /// Numbers sort last, so that an estimate does not change the order of rows.
 #[derive(Debug, PartialEq, PartialOrd)]
@@ -25,7 +29,12 @@ enum Cell {
 
 impl ResultTable {
     pub(super) fn from_count(count: u64) -> ResultTable {
-        ResultTable(vec![vec![Cell::Number(count as f64)]])
+        ResultTable { rows: vec![vec![Cell::Number(count as f64)]], tolerance: ROUNDING }
+    }
+
+    /// Allows the error that Outrigger states for an approximate result.
+    pub(super) fn approximate(self) -> ResultTable {
+        ResultTable { tolerance: 0.01, ..self }
     }
 
     /// Returns `None` for an error, and for an empty or partial result.
@@ -39,21 +48,21 @@ impl ResultTable {
             sort(row);
         }
         sort(&mut rows);
-        (!rows.is_empty()).then_some(ResultTable(rows))
+        (!rows.is_empty()).then_some(ResultTable { rows, tolerance: ROUNDING })
     }
 
     /// Compares the answer to `query` with the right one, and describes the first difference.
     pub(super) fn difference(&self, right: &ResultTable, language: Language, query: &str) -> Option<String> {
-        if self.0.len() != right.0.len() {
-            return Some(format!("{} rows instead of {}", self.0.len(), right.0.len()));
+        if self.rows.len() != right.rows.len() {
+            return Some(format!("{} rows instead of {}", self.rows.len(), right.rows.len()));
         }
         let is_estimate = language == Language::LogsQl && query.contains("quantile(");
-        let tolerance = if is_estimate { QUANTILE_TOLERANCE } else { ROUNDING };
+        let tolerance = if is_estimate { QUANTILE_TOLERANCE } else { self.tolerance.max(right.tolerance) };
         let agree = |cells: (&Cell, &Cell)| match cells {
             (Cell::Number(found), Cell::Number(right)) => (found - right).abs() <= right.abs() * tolerance,
             (found, right) => found == right,
         };
-        let mut rows = self.0.iter().zip(&right.0);
+        let mut rows = self.rows.iter().zip(&right.rows);
         let (found, right) =
             rows.find(|(found, right)| found.len() != right.len() || !found.iter().zip(*right).all(agree))?;
         Some(format!("{found:?} instead of {right:?}"))

@@ -16,6 +16,8 @@ pub enum Workload {
     Logfmt,
     /// The lines of real servers, with attributes.
     Text,
+    /// A month of JSON lines of a fleet whose services each have their own fields. `--seed` draws its shape.
+    Mixed,
     /// The JSON lines by Loki's push API, in protobuf. Only ingestion is measured.
     Loki,
     /// The same in JSON.
@@ -30,6 +32,7 @@ impl Workload {
             Workload::Json => "JSON",
             Workload::Logfmt => "logfmt",
             Workload::Text => "text",
+            Workload::Mixed => "mixed",
             Workload::Loki => "Loki",
             Workload::LokiJson => "Loki-JSON",
             Workload::Bulk => "bulk",
@@ -37,7 +40,7 @@ impl Workload {
     }
 
     pub(super) fn has_queries(self) -> bool {
-        matches!(self, Workload::Json | Workload::Logfmt | Workload::Text)
+        matches!(self, Workload::Json | Workload::Logfmt | Workload::Text | Workload::Mixed)
     }
 }
 
@@ -56,6 +59,12 @@ pub struct VersusSettings {
     /// Records that each side gets in a round. The default is a million, or two million text lines.
     #[arg(long, value_parser = value_parser!(u64).range(1..))]
     pub records: Option<u64>,
+    /// Draws the services, fields, nesting, types and skew of the mixed fleet. Seed 0 has 40 services and 960 fields.
+    #[arg(long, default_value_t = 0)]
+    pub seed: u64,
+    /// The days that the lines of the mixed fleet cover.
+    #[arg(long, default_value_t = 29, value_parser = value_parser!(u32).range(1..=365))]
+    pub days: u32,
     /// A figure is the median over this many rounds.
     #[arg(long, default_value_t = ROUNDS_DEFAULT, value_parser = RangedU64ValueParser::<usize>::new().range(1..))]
     pub rounds: usize,

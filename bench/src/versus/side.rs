@@ -4,9 +4,9 @@
 //!
 //! Start at [`Side::start`].
 
-use super::input::Input;
+use super::input::Requests;
 use super::queries::Language;
-use crate::day::{CONNECTIONS, POLL_INTERVAL, TIMEOUT, WORK, send_to};
+use crate::day::{CONNECTIONS, POLL_INTERVAL, Route, TIMEOUT, WORK, send_to};
 use crate::process::{FilesOf, process_cpu, read_metric, sync_count};
 use model::{Signal, TimeRange};
 use std::fs::{self, File};
@@ -24,8 +24,8 @@ use testkit::{DEADLINE, reserve_address};
 /// The release of VictoriaLogs that is built.
 pub(super) const PEER_VERSION: &str = "v1.52.2";
 const PEER_PACKAGE: &str = "github.com/VictoriaMetrics/VictoriaLogs/app/victoria-logs";
-/// The settings that are not defaults: the last records reach a part after 30 seconds instead of ten minutes, and slow queries finish.
-const COLLECTOR_YAML: &str = "  logs: { head_age: 30s }\n  query: { timeout: 2m }\n";
+/// Both sides keep records this many days longer than the workload lasts.
+const SPARE_DAYS: u32 = 6;
 /// A server that has done nothing for this long is idle. VictoriaLogs flushes every five seconds.
 const QUIET: Duration = Duration::from_secs(8);
 
@@ -84,12 +84,15 @@ pub(super) fn build_peer() -> io::Result<PathBuf> {
 
 impl Side {
     /// Starts a server in `dir`, which must not exist, and waits until it takes requests.
-    pub(super) fn start(name: &'static str, program: &Program, dir: &Path) -> io::Result<Side> {
+    pub(super) fn start(name: &'static str, program: &Program, days: u32, dir: &Path) -> io::Result<Side> {
+        let retention = format!("{}d", days + SPARE_DAYS);
         fs::create_dir(dir).map_err(|error| io::Error::other(format!("cannot create {}: {error}", dir.display())))?;
         match program {
             Program::Outrigger(binary) => {
                 let binary = Some(binary.clone());
-                let collector_yaml = COLLECTOR_YAML.to_owned();
+                // The last records reach a part after 30 seconds instead of ten minutes, and slow queries finish.
+                let collector_yaml =
+                    format!("  logs: {{ head_age: 30s, retention: {retention} }}\n  query: {{ timeout: 2m }}\n");
                 let plan = ProcessPlan { binary, collector_yaml, ..ProcessPlan::in_dir(dir) };
                 let process = OutriggerProcess::start_accepting(&plan, TIMEOUT).map_err(io::Error::other)?;
                 Ok(Side { name, process: Process::Outrigger(process), store: plan.data_dir.join(Signal::Logs.name()) })
@@ -100,6 +103,8 @@ impl Side {
                 let child = Command::new(binary)
                     .arg(format!("-httpListenAddr={address}"))
                     .arg(format!("-storageDataPath={}", store.display()))
+                    .arg(format!("-retentionPeriod={retention}"))
+                    .arg("-search.maxQueryDuration=2m")
                     .stderr(File::create(dir.join("victoria-logs.log"))?)
                     .spawn()?;
                 let process = VictoriaLogsProcess { child, address };
@@ -117,12 +122,10 @@ impl Side {
     }
 
     /// Sends the requests as fast as answers come, and returns how long that took.
-    pub(super) fn send_all(&self, input: &Input) -> io::Result<Duration> {
+    pub(super) fn send_all(&self, routes: &[Route<'_>; 2], all: &Requests) -> io::Result<Duration> {
         let (address, route, requests) = match &self.process {
-            Process::Outrigger(process) => (process.otlp_http, input.routes[0], &input.requests),
-            Process::VictoriaLogs(process) => {
-                (process.address, input.routes[1], input.peer_requests.as_ref().unwrap_or(&input.requests))
-            }
+            Process::Outrigger(process) => (process.otlp_http, routes[0], &all.ours),
+            Process::VictoriaLogs(process) => (process.address, routes[1], all.peers.as_ref().unwrap_or(&all.ours)),
         };
         let next = AtomicUsize::new(0);
         let sender = || -> io::Result<()> {
