@@ -105,147 +105,151 @@ pub(crate) struct Name {
 
 /// The field with this path.
 pub(crate) fn classify(path: &str) -> Option<Name> {
-    let (meaning, rank) = match path {
-        "levelname" | "level_name" | "_level_name" | "severity_text" | "SeverityText" | "error_severity" | "@l" => {
-            (Meaning::Level, 0)
-        }
-        "level" | "log.level" | "@level" => (Meaning::Level, 1),
-        "Level" | "LEVEL" | "lvl" => (Meaning::Level, 2),
-        "severity" | "Severity" | "level.label" => (Meaning::Level, 3),
-        "loglevel" | "logLevel" | "LogLevel" | "log_level" | "record.level.name" => (Meaning::Level, 4),
-        "s" => (Meaning::MongoLevel, 0),
+    // A match on bytes compiles to a tree of switches, and one on strings to a comparison with each of them.
+    let (meaning, rank) = match path.as_bytes() {
+        b"levelname" | b"level_name" | b"_level_name" | b"severity_text" | b"SeverityText" | b"error_severity"
+        | b"@l" => (Meaning::Level, 0),
+        b"level" | b"log.level" | b"@level" => (Meaning::Level, 1),
+        b"Level" | b"LEVEL" | b"lvl" => (Meaning::Level, 2),
+        b"severity" | b"Severity" | b"level.label" => (Meaning::Level, 3),
+        b"loglevel" | b"logLevel" | b"LogLevel" | b"log_level" | b"record.level.name" => (Meaning::Level, 4),
+        b"s" => (Meaning::MongoLevel, 0),
 
-        "@t" => (Meaning::SerilogTime, 0),
-        "@timestamp" | "timestamp" | "Timestamp" | "instant" | "timeMillis" | "msec" => (Meaning::Time, 0),
-        "time" | "Time" | "ts" | "asctime" | "time_iso8601" | "time_local" => (Meaning::Time, 1),
-        "timestampSeconds" | "datetime" | "t" | "record.time" => (Meaning::Time, 2),
-        "start_time" => (Meaning::StartTime, 0),
-        "date" => (Meaning::Date, 0),
+        b"@t" => (Meaning::SerilogTime, 0),
+        b"@timestamp" | b"timestamp" | b"Timestamp" | b"instant" | b"timeMillis" | b"msec" => (Meaning::Time, 0),
+        b"time" | b"Time" | b"ts" | b"asctime" | b"time_iso8601" | b"time_local" => (Meaning::Time, 1),
+        b"timestampSeconds" | b"datetime" | b"t" | b"record.time" => (Meaning::Time, 2),
+        b"start_time" => (Meaning::StartTime, 0),
+        b"date" => (Meaning::Date, 0),
 
-        "trace_id"
-        | "traceId"
-        | "traceID"
-        | "traceid"
-        | "TraceId"
-        | "TraceID"
-        | "trace.id"
-        | "trace-id"
-        | "@tr"
-        | "otelTraceID"
-        | "otel_trace_id"
-        | "otel.trace_id"
-        | "logging.googleapis.com/trace" => (Meaning::TraceId, 0),
-        "span_id"
-        | "spanId"
-        | "spanID"
-        | "spanid"
-        | "SpanId"
-        | "SpanID"
-        | "span.id"
-        | "span-id"
-        | "@sp"
-        | "otelSpanID"
-        | "otel_span_id"
-        | "otel.span_id"
-        | "logging.googleapis.com/spanId" => (Meaning::SpanId, 0),
-        "traceparent" | "http_traceparent" => (Meaning::Traceparent, 1),
-        "X-B3-TraceId" | "x-b3-traceid" | "x_b3_traceid" => (Meaning::TraceId, 2),
-        "X-B3-SpanId" | "x-b3-spanid" | "x_b3_spanid" => (Meaning::SpanId, 2),
-        "dd.trace_id" => (Meaning::DatadogTraceId, 3),
-        "dd.span_id" => (Meaning::DatadogSpanId, 3),
+        b"trace_id"
+        | b"traceId"
+        | b"traceID"
+        | b"traceid"
+        | b"TraceId"
+        | b"TraceID"
+        | b"trace.id"
+        | b"trace-id"
+        | b"@tr"
+        | b"otelTraceID"
+        | b"otel_trace_id"
+        | b"otel.trace_id"
+        | b"logging.googleapis.com/trace" => (Meaning::TraceId, 0),
+        b"span_id"
+        | b"spanId"
+        | b"spanID"
+        | b"spanid"
+        | b"SpanId"
+        | b"SpanID"
+        | b"span.id"
+        | b"span-id"
+        | b"@sp"
+        | b"otelSpanID"
+        | b"otel_span_id"
+        | b"otel.span_id"
+        | b"logging.googleapis.com/spanId" => (Meaning::SpanId, 0),
+        b"traceparent" | b"http_traceparent" => (Meaning::Traceparent, 1),
+        b"X-B3-TraceId" | b"x-b3-traceid" | b"x_b3_traceid" => (Meaning::TraceId, 2),
+        b"X-B3-SpanId" | b"x-b3-spanid" | b"x_b3_spanid" => (Meaning::SpanId, 2),
+        b"dd.trace_id" => (Meaning::DatadogTraceId, 3),
+        b"dd.span_id" => (Meaning::DatadogSpanId, 3),
 
-        "response_code" | "http.response.status_code" | "http.status_code" | "httpRequest.status" => {
+        b"response_code" | b"http.response.status_code" | b"http.status_code" | b"httpRequest.status" => {
             (Meaning::Status, 0)
         }
-        "status" | "status_code" | "statusCode" | "DownstreamStatus" => (Meaning::Status, 1),
-        "method"
-        | "request"
-        | "request_method"
-        | "request_uri"
-        | "uri"
-        | "path"
-        | "http_method"
-        | "remote_addr"
-        | "RequestMethod"
-        | "http.method"
-        | "http.request.method"
-        | "httpRequest.requestMethod" => (Meaning::Request, 0),
-        "response_flags" => (Meaning::ResponseFlags, 0),
+        b"status" | b"status_code" | b"statusCode" | b"DownstreamStatus" => (Meaning::Status, 1),
+        b"method"
+        | b"request"
+        | b"request_method"
+        | b"request_uri"
+        | b"uri"
+        | b"path"
+        | b"http_method"
+        | b"remote_addr"
+        | b"RequestMethod"
+        | b"http.method"
+        | b"http.request.method"
+        | b"httpRequest.requestMethod" => (Meaning::Request, 0),
+        b"response_flags" => (Meaning::ResponseFlags, 0),
 
-        "exception" | "Exception" | "_exception" | "@x" | "exc_info" | "thrown" | "throwable" => (Meaning::Thrown, 2),
-        "error" | "err" => (Meaning::Thrown, 3),
-        "exception.type"
-        | "exception.name"
-        | "exception.class"
-        | "_exception.class"
-        | "exception.exception_class"
-        | "exception.exc_type"
-        | "error.type"
-        | "error.kind"
-        | "err.type"
-        | "thrown.name"
-        | "throwable.className"
-        | "exception_class" => (Meaning::Text(Text::ExceptionType), 0),
-        "error.name" | "err.name" | "record.exception.type" => (Meaning::Text(Text::ExceptionType), 1),
-        "exception.message"
-        | "exception.exception_message"
-        | "exception.exc_value"
-        | "_exception.message"
-        | "error.message"
-        | "err.message"
-        | "thrown.message"
-        | "throwable.message"
-        | "record.exception.value"
-        | "exception_message" => (Meaning::Text(Text::ExceptionMessage), 0),
-        "exception.stacktrace"
-        | "exception.stack_trace"
-        | "exception.frames"
-        | "_exception.stackTrace"
-        | "error.stack_trace"
-        | "error.stack"
-        | "err.stack"
-        | "thrown.extendedStackTrace"
-        | "throwable.stepArray" => (Meaning::Text(Text::StackTrace), 0),
-        "stack_trace" | "stacktrace" | "stackTrace" | "stack" | "backtrace" => (Meaning::Text(Text::StackTrace), 1),
+        b"exception" | b"Exception" | b"_exception" | b"@x" | b"exc_info" | b"thrown" | b"throwable" => {
+            (Meaning::Thrown, 2)
+        }
+        b"error" | b"err" => (Meaning::Thrown, 3),
+        b"exception.type"
+        | b"exception.name"
+        | b"exception.class"
+        | b"_exception.class"
+        | b"exception.exception_class"
+        | b"exception.exc_type"
+        | b"error.type"
+        | b"error.kind"
+        | b"err.type"
+        | b"thrown.name"
+        | b"throwable.className"
+        | b"exception_class" => (Meaning::Text(Text::ExceptionType), 0),
+        b"error.name" | b"err.name" | b"record.exception.type" => (Meaning::Text(Text::ExceptionType), 1),
+        b"exception.message"
+        | b"exception.exception_message"
+        | b"exception.exc_value"
+        | b"_exception.message"
+        | b"error.message"
+        | b"err.message"
+        | b"thrown.message"
+        | b"throwable.message"
+        | b"record.exception.value"
+        | b"exception_message" => (Meaning::Text(Text::ExceptionMessage), 0),
+        b"exception.stacktrace"
+        | b"exception.stack_trace"
+        | b"exception.frames"
+        | b"_exception.stackTrace"
+        | b"error.stack_trace"
+        | b"error.stack"
+        | b"err.stack"
+        | b"thrown.extendedStackTrace"
+        | b"throwable.stepArray" => (Meaning::Text(Text::StackTrace), 0),
+        b"stack_trace" | b"stacktrace" | b"stackTrace" | b"stack" | b"backtrace" => {
+            (Meaning::Text(Text::StackTrace), 1)
+        }
 
-        "service.name" => (Meaning::Text(Text::Service), 0),
-        "kubernetes.pod_name" => (Meaning::Text(Text::Pod), 0),
-        "kubernetes.pod_id" => (Meaning::Text(Text::PodUid), 0),
-        "kubernetes.namespace_name" => (Meaning::Text(Text::Namespace), 0),
-        "kubernetes.container_name" => (Meaning::Text(Text::Container), 0),
-        "kubernetes.host" => (Meaning::Text(Text::Node), 0),
-        "kubernetes.labels.app.kubernetes.io/name" => (Meaning::Text(Text::NameLabel), 0),
-        "kubernetes.labels.service.istio.io/canonical-name" => (Meaning::Text(Text::CanonicalLabel), 0),
-        "kubernetes.labels.app" => (Meaning::Text(Text::AppLabel), 0),
-        "kubernetes.labels.pod-template-hash" => (Meaning::Text(Text::TemplateHash), 0),
-        "kubernetes.labels.job-name" => (Meaning::Text(Text::Job), 0),
-        "kubernetes.annotations.resource.opentelemetry.io/service.name" => (Meaning::Text(Text::ServiceAnnotation), 0),
+        b"service.name" => (Meaning::Text(Text::Service), 0),
+        b"kubernetes.pod_name" => (Meaning::Text(Text::Pod), 0),
+        b"kubernetes.pod_id" => (Meaning::Text(Text::PodUid), 0),
+        b"kubernetes.namespace_name" => (Meaning::Text(Text::Namespace), 0),
+        b"kubernetes.container_name" => (Meaning::Text(Text::Container), 0),
+        b"kubernetes.host" => (Meaning::Text(Text::Node), 0),
+        b"kubernetes.labels.app.kubernetes.io/name" => (Meaning::Text(Text::NameLabel), 0),
+        b"kubernetes.labels.service.istio.io/canonical-name" => (Meaning::Text(Text::CanonicalLabel), 0),
+        b"kubernetes.labels.app" => (Meaning::Text(Text::AppLabel), 0),
+        b"kubernetes.labels.pod-template-hash" => (Meaning::Text(Text::TemplateHash), 0),
+        b"kubernetes.labels.job-name" => (Meaning::Text(Text::Job), 0),
+        b"kubernetes.annotations.resource.opentelemetry.io/service.name" => (Meaning::Text(Text::ServiceAnnotation), 0),
 
-        "kubernetes"
-        | "kubernetes.labels"
-        | "kubernetes.annotations"
-        | "service"
-        | "trace"
-        | "span"
-        | "otel"
-        | "ecs"
-        | "dd"
-        | "record"
-        | "record.level"
-        | "record.exception"
-        | "http"
-        | "http.request"
-        | "http.response"
-        | "httpRequest" => (Meaning::Object, 0),
-        "mdc" | "MDC" | "contextMap" | "context" | "named_tags" | "labels" | "Properties" | "extra" | "fields"
-        | "Scopes" | "record.extra" => (Meaning::Context, 0),
-        "log_processed" => (Meaning::Parsed, 0),
-        "log" => (Meaning::Log, 0),
-        "message" => (Meaning::Message, 0),
-        "stream" => (Meaning::Stream, 0),
-        "msg" => (Meaning::Msg, 0),
-        "pid" | "hostname" => (Meaning::Process, 0),
-        "ecs.version" => (Meaning::EcsVersion, 0),
+        b"kubernetes"
+        | b"kubernetes.labels"
+        | b"kubernetes.annotations"
+        | b"service"
+        | b"trace"
+        | b"span"
+        | b"otel"
+        | b"ecs"
+        | b"dd"
+        | b"record"
+        | b"record.level"
+        | b"record.exception"
+        | b"http"
+        | b"http.request"
+        | b"http.response"
+        | b"httpRequest" => (Meaning::Object, 0),
+        b"mdc" | b"MDC" | b"contextMap" | b"context" | b"named_tags" | b"labels" | b"Properties" | b"extra"
+        | b"fields" | b"Scopes" | b"record.extra" => (Meaning::Context, 0),
+        b"log_processed" => (Meaning::Parsed, 0),
+        b"log" => (Meaning::Log, 0),
+        b"message" => (Meaning::Message, 0),
+        b"stream" => (Meaning::Stream, 0),
+        b"msg" => (Meaning::Msg, 0),
+        b"pid" | b"hostname" => (Meaning::Process, 0),
+        b"ecs.version" => (Meaning::EcsVersion, 0),
         _ => return None,
     };
     Some(Name { meaning, rank })
