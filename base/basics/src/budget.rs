@@ -243,6 +243,12 @@ impl Reservation {
         bytes.saturating_sub(self.bytes) <= self.budget.free_bytes() && self.try_grow_to(bytes)
     }
 
+    /// Like [`Reservation::grow_if_free_to`], for memory that is held for long: it leaves a third of the budget to others.
+    pub fn grow_if_plenty_to(&mut self, bytes: u64) -> bool {
+        let spare_bytes = self.budget.free_bytes().saturating_sub(self.budget.limit_bytes() / 3);
+        bytes.saturating_sub(self.bytes) <= spare_bytes && self.try_grow_to(bytes)
+    }
+
     /// Moves the bytes out of their share: from here on they count only against the budget that it is a share of.
     pub fn out_of_share(mut self) -> Reservation {
         if let Some(parent) = self.budget.shared.parent.clone() {

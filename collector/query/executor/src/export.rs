@@ -146,6 +146,7 @@ impl Accumulator for Exporter<'_> {
 
 impl Exporter<'_> {
     fn export_all(&mut self, scan: &Scan, guard: &QueryGuard) -> Step {
+        scan.sources.never_narrow();
         let progress = scan.newest_first(self, guard);
         let stop = progress.result().and_then(|()| self.hand_over(None, guard)).err();
         let newest_left = self.pending.peek().map(|found| found.position).max(progress.frontier);

@@ -12,10 +12,15 @@ use crate::newest::Newest;
 use crate::pipeline::{Base, Cell, Parse, View};
 use crate::scan::{HeldMemory, PickedRecords, Scan, Window};
 use crate::work::Work;
+use basics::Timestamp;
 use filter::{CutShort, QueryError, QueryGuard, RowValues, Stop};
-use model::{Amount, BodyPath, Field, Filter, ParseSyntax, Record, RecordField, Signal, TimeRange, Value, ValueKind};
+use model::{
+    Amount, BodyPath, CollectorId, Field, Filter, ParseSyntax, Record, RecordField, RecordPosition, Severity, Signal,
+    TimeRange, Value, ValueKind,
+};
 use record_store::{RecordColumns, Snapshot};
 use std::collections::HashMap;
+use std::sync::Arc;
 
 /// The parameters of the query.
 #[derive(Debug, Clone, PartialEq)]
@@ -191,6 +196,26 @@ impl RecordFields {
             }
         }
         Ok(())
+    }
+
+    /// The paths into a log line, as [`RecordFields::for_each`] finds them in the body of a record.
+    pub fn line_paths(&self, line: &str, guard: &QueryGuard) -> Result<Vec<BodyPath>, Stop> {
+        let record = Record {
+            position: RecordPosition { time: Timestamp(0), sequence: 0, collector: CollectorId(0) },
+            observed: Timestamp(0),
+            severity: Severity::default(),
+            severity_text: Box::default(),
+            body: Value::Str(line.into()),
+            trace_id: None,
+            span_id: None,
+            flags: 0,
+            event_name: Box::default(),
+            dropped_attributes: 0,
+            attributes: Vec::new(),
+            stream: Arc::default(),
+            span: None,
+        };
+        self.body_fields(&record, guard)
     }
 
     /// The names of what `parse` would make of the body.

@@ -31,12 +31,14 @@ mod matching;
 mod newest;
 mod patterns;
 mod pipeline;
+mod quantile_sketch;
 mod result;
 mod rollups;
 mod sample;
 mod scan;
 mod search;
 mod sequences;
+mod skeleton_cache;
 mod summaries;
 mod tail;
 mod traces;
@@ -66,7 +68,7 @@ pub use tail::{TailRequest, TailResult, tail};
 pub use traces::{
     ClockSkew, MatchedSet, RootSpan, ServiceShare, SpansetsRequest, SpansetsResult, TraceMetricRequest,
     TraceMetricResult, TraceResult, TraceSeries, TraceSummary, TracesOrder, TracesRequest, TracesResult, spansets,
-    trace, trace_metric, traces,
+    trace, trace_logs, trace_metric, traces,
 };
 pub use work::Work;
 

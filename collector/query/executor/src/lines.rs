@@ -7,6 +7,7 @@
 //!
 //! Start at [`lines`] and [`count_lines`]; [`label_keys`] prepares their plans.
 
+mod cell_samples;
 mod count;
 mod keys;
 mod label_columns;

@@ -1,19 +1,20 @@
 //! Counts all matches and reads an even sample of them.
 //!
 //! Every match has the same chance, so the sample follows the matches over time. The choice depends only on a record's
-//! sequence: it is the same for any number of workers, and before and after a seal.
+//! sequence: it is the same for any number of workers, and before and after a seal. Only over a long range is the sample
+//! smaller than requested, because its records would come from too many row groups.
 //!
 //! Start at [`sample`].
 
 use crate::found_rows::FoundRows;
-use crate::limits::PIPES_GRACE;
+use crate::limits::{PIPES_GRACE, SAMPLED_GROUPS_MAX};
 use crate::result::ResultMemory;
 use crate::scan::{Accumulator, FoundRecord, HeldMemory, Matches, ParallelAccumulator, Scan, Window};
 use crate::work::Work;
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use model::{CollectorId, Filter, Record, TimeRange};
 use record_store::{RecordColumns, Snapshot};
-use std::collections::{BTreeMap, BinaryHeap};
+use std::collections::{BTreeMap, BinaryHeap, HashSet};
 
 /// The parameters of the query.
 #[derive(Debug, Clone, Copy)]
@@ -55,7 +56,15 @@ pub fn sample(
     })?;
     let mut drawn = outputs.concat();
     drawn.sort_unstable();
-    let mut found: Vec<FoundRecord> = drawn.into_iter().take(request.records_max).map(|(_, found)| found).collect();
+    let mut found = Vec::new();
+    let mut groups = HashSet::new();
+    for (_, record) in drawn.into_iter().take(request.records_max) {
+        groups.extend(scan.sources.group(record.source).map(|_| record.source));
+        if groups.len() > SAMPLED_GROUPS_MAX {
+            break;
+        }
+        found.push(record);
+    }
     // Each source is opened once.
     found.sort_unstable_by_key(|found| (found.source, found.row));
     scan.sources.close_all();
@@ -93,18 +102,22 @@ struct Lowest {
 impl Accumulator for Lowest {
     fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         guard.spend(matches.count())?;
-        let positions = matches.positions()?;
         let sequences = matches.columns().sequences()?;
         // Without it, the records of several collectors that share a sequence would be drawn together.
         let salt = self.salts.get(&matches.columns().collector()).copied().unwrap_or(0);
         for row in matches.rows() {
             let rank = scrambled(sequences[row] ^ salt);
+            if self.found.len() >= self.limit && self.found.peek().is_none_or(|highest| rank > highest.0) {
+                continue;
+            }
+            // Few row groups of a long range get here, and only their times are read.
+            let positions = matches.positions()?;
             if self.found.len() < self.limit {
                 // The heap grows by doubling, and is copied once when the workers are done.
                 held.take(3 * size_of::<(u64, FoundRecord)>() as u64)?;
                 self.found.push((rank, positions.found(row)));
             } else if let Some(mut highest) =
-                self.found.peek_mut().filter(|highest| rank <= highest.0 && (rank, positions.found(row)) < **highest)
+                self.found.peek_mut().filter(|highest| (rank, positions.found(row)) < **highest)
             {
                 *highest = (rank, positions.found(row));
             }

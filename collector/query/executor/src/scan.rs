@@ -325,7 +325,7 @@ impl Worker<'_> {
                 plan.give_up(&next);
                 continue;
             }
-            plan.pass(&next, accumulator.floor());
+            plan.pass(&next);
             if !accumulator.wants_more(plan.frontier(), guard)? {
                 break;
             }

@@ -22,10 +22,10 @@ pub use spansets::{MatchedSet, SpansetsRequest, SpansetsResult, spansets};
 pub use summary::{RootSpan, ServiceShare, TraceSummary};
 
 use crate::limits::PIPES_GRACE;
-use crate::scan::{Scan, Window, scan_all};
+use crate::scan::{Progress, Scan, Window, scan_all};
 use crate::search::{SearchResult, materialise};
 use crate::work::Work;
-use basics::Reservation;
+use basics::{Reservation, Timestamp};
 use clocks::Clocks;
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use ids::{ChosenTraces, newest, slowest};
@@ -81,7 +81,7 @@ struct ChosenSpan {
 }
 
 /// Spans of a found trace are counted if they began at most this long before or after the matches. A single trace is
-/// read at any length.
+/// read at any length, but no further than this before its root.
 const AROUND: Duration = Duration::from_secs(24 * 3600);
 
 /// Finds traces of which some span matches.
@@ -104,7 +104,7 @@ fn summarize(
     filter: &Filter,
     guard: &QueryGuard,
 ) -> Result<Vec<TraceSummary>, QueryError> {
-    let times = found.chosen.iter().map(|chosen| basics::Timestamp(chosen.time));
+    let times = found.chosen.iter().map(|chosen| Timestamp(chosen.time));
     let Some((first, last)) = times.clone().min().zip(times.max()) else { return Ok(Vec::new()) };
     let around = TimeRange { start: first.saturating_sub(AROUND), end: last.saturating_add(AROUND) };
     let of_any = Filter::Or(found.chosen.iter().filter_map(|chosen| trace_filter(&chosen.trace_id)).collect());
@@ -141,6 +141,8 @@ pub struct TraceResult {
     pub clock_skews: Vec<ClockSkew>,
     /// For each span, how far its clock is ahead.
     clock_offsets: Vec<i64>,
+    /// No older record is looked for; `None` without a root.
+    earliest: Option<Timestamp>,
     /// There are more than were asked for. Of spans, roots are kept first, then errors, then the longest; of log
     /// records, the newest.
     pub has_more: bool,
@@ -151,16 +153,67 @@ pub struct TraceResult {
     _memory: Vec<Reservation>,
 }
 
-/// Finds what belongs to a trace, whatever its age, in a store of spans or of logs.
+/// Finds the spans of a trace, whatever its age.
+///
+/// Once it has found a root, it looks back one day from the oldest span, which covers wrong clocks. So a recent trace costs
+/// the same with any retention.
 pub fn trace(
     snapshot: &Snapshot,
     trace_id: TraceId,
     records_max: usize,
     guard: &QueryGuard,
 ) -> Result<TraceResult, QueryError> {
-    let scan = Scan::new(snapshot, &trace_id_filter(trace_id), Window::from_range(TimeRange::ALL), guard)?;
+    // Most traces that people open are recent, and listing the row groups of all days takes longer than reading one.
+    let ends = || snapshot.parts().iter().map(|part| part.time_range().end);
+    let recent = ends().max().map(|newest| newest.saturating_sub(2 * AROUND));
+    let mut work = Work::default();
+    if let Some(start) = recent.filter(|start| !snapshot.has_external() && ends().any(|end| end <= *start)) {
+        let found = find_records(snapshot, trace_id, start, records_max, guard)?;
+        if found.kept.earliest().is_some_and(|earliest| earliest >= start) || found.progress.stop.is_some() {
+            return read_records(found, guard);
+        }
+        work = found.scan.sources.work();
+    }
+    let result = read_records(find_records(snapshot, trace_id, Timestamp::MIN, records_max, guard)?, guard)?;
+    Ok(TraceResult { work: result.work.and(work), ..result })
+}
+
+/// Finds the log records that name a trace. If its `spans` have a root, it looks back one day from the oldest of them.
+pub fn trace_logs(
+    snapshot: &Snapshot,
+    trace_id: TraceId,
+    spans: &TraceResult,
+    records_max: usize,
+    guard: &QueryGuard,
+) -> Result<TraceResult, QueryError> {
+    let start = spans.earliest.unwrap_or(Timestamp::MIN);
+    read_records(find_records(snapshot, trace_id, start, records_max, guard)?, guard)
+}
+
+/// The records of a trace before they are read.
+struct FoundTrace {
+    scan: Scan,
+    kept: BestRecords,
+    progress: Progress,
+}
+
+fn find_records(
+    snapshot: &Snapshot,
+    trace_id: TraceId,
+    start: Timestamp,
+    records_max: usize,
+    guard: &QueryGuard,
+) -> Result<FoundTrace, QueryError> {
+    let window = Window::from_range(TimeRange { start, ..TimeRange::ALL });
+    let scan = Scan::new(snapshot, &trace_id_filter(trace_id), window, guard)?;
     let mut kept = BestRecords::new(records_max);
     let progress = scan.newest_first(&mut kept, guard);
+    Ok(FoundTrace { scan, kept, progress })
+}
+
+fn read_records(found: FoundTrace, guard: &QueryGuard) -> Result<TraceResult, QueryError> {
+    let FoundTrace { scan, kept, progress } = found;
+    let earliest = kept.earliest();
     let has_more = kept.has_left_out();
     let mut found = SearchResult::default();
     let stop = materialise(&scan.sources, &kept.into_reading_order(), &mut found, guard).err().or(progress.stop);
@@ -171,7 +224,7 @@ pub fn trace(
     let cut_short = scan.cut_short(stop)?;
     let work = scan.sources.work();
     let _memory = memory.into_iter().collect();
-    let mut result = TraceResult { records, has_more, cut_short, work, _memory, ..TraceResult::default() };
+    let mut result = TraceResult { records, earliest, has_more, cut_short, work, _memory, ..TraceResult::default() };
     result.repair();
     Ok(result)
 }

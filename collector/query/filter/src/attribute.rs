@@ -62,9 +62,10 @@ pub(crate) fn scoped(
         KeyLocation::Streams => Ok(RowBitmap::EMPTY),
         KeyLocation::Anywhere => {
             let (passed, open) = in_own(key, test, slice, candidates, guard)?;
-            if !key.contains('.') || batch.rest().is_empty() {
+            if !key.contains('.') {
                 return Ok(passed);
             }
+            let open = with_container(slice, open, key, guard)?;
             Ok(passed
                 .or(open.try_retain(|row| any_passes(test, &own_values_at(batch, start + row, key, guard)?, guard))?))
         }
@@ -181,11 +182,8 @@ fn in_rest(
 ) -> Result<InRest, Stop> {
     let mut found = InRest { passed: RowBitmap::EMPTY, has_key: RowBitmap::EMPTY };
     let rest = slice.columns().batch().rest();
-    if rest.is_empty() || candidates.is_empty() {
-        return Ok(found);
-    }
     let start = slice.rows().start;
-    found.passed = candidates.try_retain(|row| -> Result<bool, Stop> {
+    found.passed = with_entries(&rest, slice, candidates).try_retain(|row| -> Result<bool, Stop> {
         let entries = rest.entries(start + row);
         guard.spend(entries.len() * WORK_PER_KEY)?;
         for entry in entries.filter(|entry| rest.key(*entry) == key) {
@@ -197,6 +195,24 @@ fn in_rest(
         Ok(false)
     })?;
     Ok(found)
+}
+
+/// The candidates that have rare attributes.
+fn with_entries(rest: &RestColumn<'_>, slice: Slice<'_>, candidates: RowBitmap) -> RowBitmap {
+    if rest.entries_of_rows(slice.rows()).is_empty() {
+        return RowBitmap::EMPTY;
+    }
+    let start = slice.rows().start;
+    candidates.retain(|row| rest.has_entries(start + row))
+}
+
+/// The candidates that have a map or list whose key is the beginning of a path.
+fn with_container(slice: Slice<'_>, candidates: RowBitmap, path: &str, guard: &QueryGuard) -> Result<RowBitmap, Stop> {
+    let rest = slice.columns().batch().rest();
+    let mut entries = rest.entries_of_rows(slice.rows());
+    guard.spend(entries.len() * WORK_PER_KEY)?;
+    let has_any = entries.any(|entry| leads_on(&rest, entry, path));
+    Ok(if has_any { with_entries(&rest, slice, candidates) } else { RowBitmap::EMPTY })
 }
 
 /// What comparing one key costs.
@@ -222,17 +238,13 @@ fn at_path(
     let batch = slice.columns().batch();
     let start = slice.rows().start;
     let mut answered = RowBitmap::EMPTY;
-    let passed = if batch.rest().is_empty() {
-        RowBitmap::EMPTY
-    } else {
-        candidates.try_retain(|row| {
-            let found = own_values_at(batch, start + row, path, guard)?;
-            if !found.is_empty() {
-                answered.set(row);
-            }
-            any_passes(test, &found, guard)
-        })?
-    };
+    let passed = with_container(slice, candidates, path, guard)?.try_retain(|row| {
+        let found = own_values_at(batch, start + row, path, guard)?;
+        if !found.is_empty() {
+            answered.set(row);
+        }
+        any_passes(test, &found, guard)
+    })?;
     let open = candidates.and_not(answered);
     let in_stream = stream(slice, open, guard, |stream| any_passes(test, stream.values_at(path), guard))?;
     Ok(passed.or(in_stream))

@@ -6,6 +6,8 @@ use super::slice::Slice;
 use super::value_test::{ValueTest, WORK_PER_VALUE, stored_passes, texts_that_pass};
 use crate::guard::{QueryGuard, Stop};
 use crate::limits::SPARSE_CANDIDATES;
+use arrow_array::Array;
+use engine::UnshapedLines;
 use model::ValueKind;
 
 /// The undecided records whose string passes. Each of them has a string.
@@ -15,6 +17,27 @@ fn open_that_pass(
     open: RowBitmap,
     guard: &QueryGuard,
 ) -> Result<RowBitmap, Stop> {
+    let Some(unshaped) = only_unshaped(slice, open) else { return in_columns(test, slice, open, guard) };
+    open.try_retain(|row| {
+        let text = unshaped.line(slice.rows().start + row).expect("it has no shape");
+        guard.spend(WORK_PER_VALUE + text.len())?;
+        test.guarded_text(text, guard)
+    })
+}
+
+/// The few lines without a shape, if all undecided records are among them. A stack trace has many common words, so that
+/// is usual.
+fn only_unshaped<'a>(slice: Slice<'a>, open: RowBitmap) -> Option<&'a UnshapedLines> {
+    let batch = slice.columns().batch();
+    let lines = batch.shredded()?;
+    if open.is_empty() || !open.and(slice.valid(batch.shapes()?.nulls())).is_empty() {
+        return None;
+    }
+    lines.unshaped()
+}
+
+/// Like [`open_that_pass`], from the columns of the whole batch.
+fn in_columns(test: &impl ValueTest, slice: Slice<'_>, open: RowBitmap, guard: &QueryGuard) -> Result<RowBitmap, Stop> {
     let columns = slice.columns();
     let rows = slice.rows();
     let open = possible_lines(test, slice, open, guard)?;

@@ -1,8 +1,7 @@
 //! `body.key`: a field within a structured body.
 //!
-//! `model`'s `filter/body_path.rs` defines which bodies have fields and what a path names. Parts have most fields in
-//! columns, and the head has an index of them.
-//! Elsewhere a body is read for one path, in one pass and without building a tree: [`json`] and [`logfmt`]
+//! `model`'s `filter/body_path.rs` defines which bodies have fields and what a path names. Parts and the head have most
+//! fields in columns. Elsewhere a body is read for one path, in one pass and without building a tree: [`json`] and [`logfmt`]
 //! return the pieces of text that are the field's values. It has several where a key is repeated.
 
 mod json;
@@ -11,12 +10,14 @@ use super::attribute::in_column;
 use super::bitmap::RowBitmap;
 use super::memo::Memo;
 use super::number::Number;
+use super::prefilter::Sight;
 use super::slice::Slice;
-use super::value_test::{ValueTest, WORK_PER_VALUE, stored_passes, typed_strings_that_pass, value_passes};
+use super::value_test::{ValueTest, stored_passes, typed_strings_that_pass, value_passes};
 use crate::guard::{QueryGuard, Stop};
+use arrow_array::{Array, StringArray};
 use arrow_buffer::BooleanBuffer;
 use engine::limits::ATTRIBUTE_COLUMNS_MAX;
-use engine::{AttributeColumn, BodyField, BodyKind, BodySource, FieldColumn, Scalar};
+use engine::{AttributeColumn, BodyField, BodyKind, BodySource, FieldColumn};
 use json::{JsonValue, Syntax};
 use memchr::{memchr, memmem};
 use model::json::{WHITE, build, number, whole};
@@ -40,7 +41,7 @@ pub(crate) fn body_path(
     }
     guard.spend(columns.batch().body_field_work(path.as_str()))?;
     let field = columns.batch().body_field(path.as_str());
-    let mut passed = in_indexed_scalars(&field, test, slice, candidates, guard)?;
+    let mut passed = RowBitmap::EMPTY;
     for column in field.columns() {
         let here = covered(column, slice, candidates);
         if !here.is_empty() {
@@ -80,38 +81,6 @@ fn covered(column: &FieldColumn, slice: Slice<'_>, candidates: RowBitmap) -> Row
     column.rows.as_ref().map_or(candidates, |rows| candidates.and(slice.mask(rows)))
 }
 
-/// The candidates in the head whose string, number or bool passes.
-fn in_indexed_scalars(
-    field: &BodyField<'_>,
-    test: &impl ValueTest,
-    slice: Slice<'_>,
-    candidates: RowBitmap,
-    guard: &QueryGuard,
-) -> Result<RowBitmap, Stop> {
-    let start = slice.rows().start;
-    let span = candidates.span();
-    let mut passed = RowBitmap::EMPTY;
-    for (row, scalar) in field.scalars(start + span.start..start + span.end) {
-        if !candidates.has(row - start) {
-            continue;
-        }
-        guard.spend(WORK_PER_VALUE)?;
-        let passes = match scalar {
-            Scalar::Str(text) => {
-                guard.spend(text.len())?;
-                test.guarded_text(text, guard)?
-            }
-            Scalar::Bool(flag) => test.bool(flag),
-            Scalar::Int(number) => test.int(number),
-            Scalar::Double(number) => test.double(number),
-        };
-        if passes {
-            passed.set(row - start);
-        }
-    }
-    Ok(passed)
-}
-
 /// The candidates whose value in a column of JSON passes. Each distinct text is parsed once.
 fn in_json_column(
     column: &FieldColumn,
@@ -124,13 +93,23 @@ fn in_json_column(
     if here.is_empty() {
         return Ok(here);
     }
-    let values = slice.columns().batch().shredded().map(|lines| lines.values(column.number));
+    let values = slice.columns().batch().field_columns().map(|lines| lines.values(column.number));
     let Some(AttributeColumn::Str(texts)) = values else { return Ok(RowBitmap::EMPTY) };
     typed_strings_that_pass(&JsonTest(test), texts, slice, here.and(slice.valid(texts.nulls())), guard)
 }
 
 /// Applies a test to the value that a string of JSON stands for.
 struct JsonTest<'t, T>(&'t T);
+
+impl<T: ValueTest> JsonTest<'_, T> {
+    /// A text that all JSON that passes has, unless it has escapes.
+    fn required_text(&self) -> Option<&str> {
+        match self.0.only_texts() {
+            Some([wanted]) if !wanted.is_empty() && is_plain_string(wanted) => Some(wanted),
+            _ => None,
+        }
+    }
+}
 
 impl<T: ValueTest> ValueTest for JsonTest<'_, T> {
     fn text(&self, _text: &str) -> bool {
@@ -139,17 +118,41 @@ impl<T: ValueTest> ValueTest for JsonTest<'_, T> {
 
     fn guarded_text(&self, text: &str, guard: &QueryGuard) -> Result<bool, Stop> {
         guard.spend(WORK_PER_BODY + text.len())?;
+        if self.required_text().is_some_and(|wanted| !text.contains(wanted) && !text.contains('\\')) {
+            return Ok(false);
+        }
         if let Some(list) = json::plain_list(text) {
-            // Such a list spells its strings as they are.
-            if let Some([wanted]) = self.0.only_texts()
-                && !list.contains(&**wanted)
-                && is_plain_string(wanted)
-            {
-                return Ok(false);
-            }
             return self.0.structured(&list, guard);
         }
         json::checked(text).map_or(Ok(false), |found| json_passes(self.0, found, Syntax::Json, guard))
+    }
+
+    fn visit_possible(
+        &self,
+        strings: &StringArray,
+        guard: &QueryGuard,
+        visit: &mut dyn FnMut(usize, Sight) -> Result<(), Stop>,
+    ) -> Result<(), Stop> {
+        let bytes = strings.value_data();
+        guard.spend(bytes.len() / BYTES_PER_WORK)?;
+        let wanted = if memchr(b'\\', bytes).is_none() { self.required_text() } else { None };
+        let Some(wanted) = wanted else {
+            return (0..strings.len()).try_for_each(|number| visit(number, Sight::Possible));
+        };
+        // One search through all texts is far quicker than one for each.
+        let finder = memmem::Finder::new(wanted);
+        let offsets = strings.value_offsets();
+        let offset = |number: usize| offsets[number].cast_unsigned() as usize;
+        let mut number = 0;
+        while let Some(found) = finder.find(&bytes[offset(number)..offset(strings.len())]) {
+            let start = offset(number) + found;
+            while offset(number + 1) <= start {
+                number += 1;
+            }
+            visit(number, Sight::Possible)?;
+            number += 1;
+        }
+        Ok(())
     }
 
     fn memo(&self) -> Option<&Memo> {
@@ -166,7 +169,7 @@ pub(super) fn in_body_column(
     guard: &QueryGuard,
 ) -> Result<RowBitmap, Stop> {
     let batch = slice.columns().batch();
-    let Some((lines, opened)) = batch.shredded().zip(batch.opened_number()) else { return Ok(RowBitmap::EMPTY) };
+    let Some((lines, opened)) = batch.field_columns().zip(batch.opened_number()) else { return Ok(RowBitmap::EMPTY) };
     if let Some(memo) = test.memo()
         && lines.keys()[column].kind == BodyKind::Str
     {

@@ -92,6 +92,11 @@ impl CompiledFilter {
         inventory::may_match(&self.root, group, guard) && self.root.may_match(group, guard)
     }
 
+    /// For each stream of its part, whether its records in a row group may match. `None` when those of all streams may.
+    pub fn possible_streams(&self, group: &StoredGroup, guard: &QueryGuard) -> Option<Vec<bool>> {
+        inventory::possible_streams(&self.root, group, guard)
+    }
+
     /// Words that occur somewhere in every matching record. None if that is not obvious.
     fn required_keys(&self) -> Vec<u64> {
         let mut keys = Vec::new();
@@ -194,6 +199,27 @@ impl Node {
 }
 
 impl Condition {
+    /// The field that it tests, unless it has an operator of its own for that.
+    pub(crate) fn field(&self) -> Option<&Field> {
+        match self {
+            Condition::Time { .. }
+            | Condition::Observed { .. }
+            | Condition::Duration(_)
+            | Condition::Level(_)
+            | Condition::Anywhere(_)
+            | Condition::ServiceLabel(_) => None,
+            Condition::Text(field, _)
+            | Condition::Equals(field, _)
+            | Condition::OneOf(field, _)
+            | Condition::IpRange(field, _)
+            | Condition::IpInText(field, _)
+            | Condition::Exists(field)
+            | Condition::CompareNumber(field, _)
+            | Condition::CompareAmount(field, _)
+            | Condition::CompareText(field, _) => Some(field),
+        }
+    }
+
     fn may_match(&self, group: &StoredGroup, guard: &QueryGuard) -> bool {
         match self {
             // Numbers are no words of the index.

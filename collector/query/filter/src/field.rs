@@ -55,7 +55,7 @@ pub(crate) fn nonempty_strings(
     candidates: RowBitmap,
     guard: &QueryGuard,
 ) -> Result<RowBitmap, Stop> {
-    let Some(column) = column else { return Ok(RowBitmap::EMPTY) };
+    let Some(column) = column.filter(|column| !column.value_data().is_empty()) else { return Ok(RowBitmap::EMPTY) };
     let offsets = &column.value_offsets()[slice.rows().start..];
     let sent = candidates.retain(|row| offsets[row] < offsets[row + 1]);
     strings_that_pass(test, column, slice, sent, guard)

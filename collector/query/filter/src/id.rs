@@ -16,12 +16,15 @@ pub(crate) fn id(
     guard: &QueryGuard,
 ) -> Result<RowBitmap, Stop> {
     let start = slice.rows().start;
-    if let Some(wanted) = test.only_id()
-        && let Ok(width) = usize::try_from(column.value_length())
-    {
-        guard.spend(slice.len())?;
-        let ids = &column.value_data()[start * width..slice.rows().end * width];
+    let width = column.value_length().cast_unsigned() as usize;
+    let ids = &column.value_data()[start * width..slice.rows().end * width];
+    guard.spend(slice.len())?;
+    if let Some(wanted) = test.only_id() {
         return Ok(equal_ids(ids, width, wanted).and(candidates));
+    }
+    // Many senders set no ids. Without an early exit, many bytes are checked at once.
+    if ids.iter().fold(0, |any, byte| any | byte) == 0 {
+        return Ok(RowBitmap::EMPTY);
     }
     scalars_that_pass(candidates, guard, |row| {
         let id = column.value(start + row);

@@ -28,6 +28,25 @@ pub(crate) fn may_match(root: &Node, group: &StoredGroup, guard: &QueryGuard) ->
         || group.may_have_stream(&mut |stream| StreamRecords { group, stream, guard }.evaluate(root) != Ok(Some(false)))
 }
 
+/// For each stream of a part, whether its records in a row group may match. `None` when those of all streams may.
+pub(crate) fn possible_streams(root: &Node, group: &StoredGroup, guard: &QueryGuard) -> Option<Vec<bool>> {
+    if !depends_on_streams(root) {
+        return None;
+    }
+    group.passing_streams(&mut |stream| StreamRecords { group, stream, guard }.evaluate(root) != Ok(Some(false)))
+}
+
+fn depends_on_streams(node: &Node) -> bool {
+    let field = match node {
+        Node::All | Node::Nothing => return false,
+        Node::Not(inner) => return depends_on_streams(inner),
+        Node::And(parts) | Node::Or(parts) => return parts.iter().any(depends_on_streams),
+        Node::Condition(Condition::ServiceLabel(_)) => return true,
+        Node::Condition(condition) => condition.field(),
+    };
+    matches!(field, Some(Field::Service | Field::Attribute(_) | Field::Scoped(..)))
+}
+
 impl StreamRecords<'_> {
     fn evaluate(&self, node: &Node) -> Verdict {
         let (parts, decisive) = match node {

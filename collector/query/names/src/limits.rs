@@ -51,6 +51,8 @@ pub(crate) const INDEX_BUILD_STEP: usize = 256;
 pub(crate) const SAMPLED_GROUPS: usize = 4;
 /// Bodies and nested attributes are parsed in about this many records of each slice of those row groups.
 pub(crate) const SAMPLED_RECORDS_PER_SLICE: usize = 32;
+/// One thread lists the fields of at most this many skeletons of a part. The sample may find those of the others.
+pub(crate) const LISTED_SKELETONS_MAX: usize = 4096;
 /// Most operations of a service in one batch or part, so that names with ids in them leave room for other services.
 pub(crate) const SOURCE_OPERATIONS_MAX: usize = 1_000;
 /// Most fields that are counted in one batch or part.

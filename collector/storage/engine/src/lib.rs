@@ -30,7 +30,9 @@ mod missing;
 
 pub use external_delete::ExternalDeleteError;
 pub use formats::attributes::{AttributeColumn, AttributeEntries, AttributeEntry, RestColumn, Strings};
-pub use formats::batch::{Batch, BodyField, BodySource, FieldColumn, Mark, NewBatch, ShreddedLines, Texts};
+pub use formats::batch::{
+    Batch, BodyField, BodySource, FieldColumn, Mark, NewBatch, ShreddedLines, Texts, UnshapedLines,
+};
 pub use formats::hidden::HiddenSequences;
 pub use formats::layout::{Layout, Message, OwnColumn, Storage};
 pub use formats::manifest::PartId;
@@ -42,7 +44,7 @@ pub use formats::part::{
     TableWriter, WrittenPart, write_part,
 };
 pub use formats::part_format::PartFormat;
-pub use formats::shred::{BodyKey, BodyKind, BodyName, Scalar};
+pub use formats::shred::{BodyKey, BodyKind, BodyName};
 pub use formats::{manifest, series};
 pub use lifecycle::head::{Head, HeadSnapshot, HeadStats};
 pub use lifecycle::store::{

@@ -60,9 +60,12 @@ pub(crate) const LISTED_NAMES_MAX: usize = 4_096;
 pub const STRIPE_GROUPS_MAX: usize = 24;
 /// A merge clusters the records of a part again if it has fewer row groups than this.
 pub(crate) const STRIPE_GROUPS_MIN: usize = 4;
-/// A batch of the head with more text in its bodies gets no index of fields, because a query cannot stop while it
-/// builds one.
-pub(crate) const INDEXED_BODY_BYTES_MAX: usize = 2 << 20;
+/// A batch of the head with more text in its bodies is not shredded, because a query cannot stop meanwhile.
+pub(crate) const HEAD_SHREDDED_BYTES_MAX: usize = 2 << 20;
+/// The head chooses its columns for fields from about this many lines of one batch.
+pub(crate) const HEAD_SAMPLED_LINES: usize = 512;
+/// Most fields whose location a batch of the head remembers.
+pub(crate) const HEAD_LOCATIONS_MAX: usize = 32;
 /// A reader of shredded lines may hold their text this many times: in columns, with escapes resolved, rendered page by
 /// page, and rendered as one column.
 pub(crate) const SHREDDED_TEXT_COPIES: u64 = 4;
@@ -77,6 +80,8 @@ pub(crate) const SAMPLED_LINES: usize = 4_096;
 pub(crate) const BODY_KEYS_COUNTED_MAX: usize = 4_096;
 /// The outlines of lines that a writer remembers. At the limit it forgets them all.
 pub(crate) const OUTLINE_BYTES_MAX: usize = 256 << 10;
+/// The same for the head, whose batches mix all services.
+pub(crate) const HEAD_OUTLINE_BYTES_MAX: usize = 2 << 20;
 /// With more text than this, the skeletons of a row group are packed like any other strings.
 pub(crate) const SKELETON_DICTIONARY_BYTES_MAX: usize = 1 << 20;
 /// Most records of one delete, 8 MiB in memory. A delete that matches more is refused, and must be split into shorter

@@ -14,7 +14,7 @@ use basics::Timestamp;
 use engine::{AttributeColumn, Batch, PassedPage, RestColumn, Texts};
 use model::{
     AddedAttribute, AddedAttributes, EXCEPTION_KEYS, MESSAGE_KEYS, Record, Severity, Signal, Span, SpanId, SpanKind,
-    SpanStatus, TraceId, Value, ValueKind, message_in_body, message_without_body,
+    SpanStatus, TraceId, Value, ValueKind, message_without_body,
 };
 use std::borrow::Cow;
 use std::ops::Range;
@@ -136,7 +136,7 @@ impl<'a> RecordColumns<'a> {
         }
         match self.line(row) {
             "" => message_without_body(&|key| self.string_attribute(row, key), self.event_name(row)),
-            body => message_in_body(self.body_kind(row), body),
+            body => self.batch.message_in_body(row, self.body_kind(row), body),
         }
     }
 

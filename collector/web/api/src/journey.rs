@@ -110,7 +110,7 @@ fn one(
 ) -> Result<Option<JourneyTrace>, QueryError> {
     let mut spans = executor::trace(spans, id, TRACE_SPANS_MAX, guard)?;
     spans.correct_clocks();
-    let logs = executor::trace(logs, id, TRACE_LOGS_MAX, guard)?;
+    let logs = executor::trace_logs(logs, id, &spans, TRACE_LOGS_MAX, guard)?;
     let steps = journey(&spans.records, &logs.records);
     let Some(start) = steps.iter().map(|step| step.start).min() else { return Ok(None) };
     let end = steps.iter().map(|step| step.start.0.saturating_add(step.duration_nanos)).max().unwrap_or(start.0);

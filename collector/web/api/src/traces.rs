@@ -168,7 +168,8 @@ fn whole(ctx: &QueryContext<'_>, trace_id: String, params: TraceParams) -> Resul
     let digits = trace_id.trim().len();
     let trace_id = parse_trace_id(&trace_id)?;
     let spans = executor::trace(&state.spans.store.snapshot_for(ctx.tenant), trace_id, TRACE_SPANS_MAX, guard)?;
-    let mut logs = executor::trace(&state.logs.store.snapshot_for(ctx.tenant), trace_id, TRACE_LOGS_MAX, guard)?;
+    let mut logs =
+        executor::trace_logs(&state.logs.store.snapshot_for(ctx.tenant), trace_id, &spans, TRACE_LOGS_MAX, guard)?;
     spans.adopt_logs(&mut logs.records);
     let lacks = ctx.lacks().near(spans.records.iter().chain(&logs.records));
     let whole = WholeTrace { spans, logs, lacks };

@@ -3,7 +3,10 @@
 //! There are four ways, from the fastest: rollups, where they know the filter and the labels; the columns of the labels,
 //! where the plan has no steps; the columns of shredded lines, where they can run the steps; and otherwise the entry of
 //! each match.
+//!
+//! A statistic keeps every sample. If those do not fit, the records are read again into a summary for each cell.
 
+use super::cell_samples::{CellSamples, can_be_summarized, slide_summaries};
 use super::label_columns::{LabelColumns, SelectedMatches};
 use super::windows::{Cell, Sample, WindowStats, Windows, compute_statistic, slide, slide_samples};
 use super::{LineSteps, label_columns, label_keys};
@@ -15,7 +18,7 @@ use crate::work::Work;
 use basics::{Reservation, TextHash};
 use engine::KeyLocation;
 use filter::{CompiledFilter, CutShort, QueryError, QueryGuard, Stop};
-use logql::{Grouping, Keys, LabelKind, LabelSource, LogQuery, Plan, RangeFunction, stream_labels};
+use logql::{Grouping, Keys, LabelKind, LabelSource, LogQuery, Plan, RangeFunction, Statistic, stream_labels};
 use model::{Field, LabelSet, Level, Severity, TimeRange, UNNAMED_SERVICE};
 use record_store::{RecordColumns, Snapshot, TimeSlots};
 use std::collections::{BTreeMap, HashMap};
@@ -43,6 +46,8 @@ pub struct CountRequest<'a> {
 pub struct CountResult {
     /// The series in the order of their labels, each with the number and the value of every window that has lines.
     pub series: Vec<logql::RangeSeries>,
+    /// True when some quantiles are estimates, within 1 %.
+    pub is_approximate: bool,
     /// How many records were put to the filter.
     pub scanned: u64,
     /// Why some lines were not counted.
@@ -109,16 +114,39 @@ pub fn count_lines(
     request: &CountRequest<'_>,
     guard: &QueryGuard,
 ) -> Result<CountResult, QueryError> {
+    let (exact, stop) = count_once(snapshot, request, None, guard)?;
+    let RangeFunction::OfEach(statistic) = request.function else { return Ok(exact) };
+    if stop != Some(Stop::OUT_OF_MEMORY) || !can_be_summarized(statistic) {
+        return Ok(exact);
+    }
+    // The incomplete result holds the memory that the next scan needs.
+    let work = exact.work;
+    drop(exact);
+    let (bounded, _) = count_once(snapshot, request, Some(statistic), guard)?;
+    Ok(CountResult { work: bounded.work.and(work), ..bounded })
+}
+
+/// Scans the records once. The samples of a `summarized` statistic are not kept. Also returns why the scan stopped.
+fn count_once(
+    snapshot: &Snapshot,
+    request: &CountRequest<'_>,
+    summarized: Option<Statistic>,
+    guard: &QueryGuard,
+) -> Result<(CountResult, Option<Stop>), QueryError> {
     let mut scan = Scan::new(
         snapshot,
         &request.plan.filter,
         Window::from_range(request.windows.range().intersect(request.range)),
         guard,
     )?;
-    let mut total = Counter::new(request)?;
+    let mut total = Counter::new(request, summarized)?;
     let counted = total.take_rollups(&mut scan, guard);
-    let (outputs, mut progress) = scan.in_any_order(guard, || Counter::new(request))?;
+    let (outputs, mut progress) = scan.in_any_order(guard, || Counter::new(request, summarized))?;
     scan.sources.close_all();
+    let will_repeat = matches!(request.function, RangeFunction::OfEach(statistic) if can_be_summarized(statistic));
+    if will_repeat && summarized.is_none() && progress.stop == Some(Stop::OUT_OF_MEMORY) {
+        return Ok((CountResult { work: scan.sources.work(), ..CountResult::default() }, progress.stop));
+    }
     let mut result = CountResult { scanned: progress.scanned, ..CountResult::default() };
     let late_guard = guard.later(PIPES_GRACE);
     let finished = HeldMemory::new(&scan.sources, guard).and_then(|mut held| {
@@ -131,8 +159,9 @@ pub fn count_lines(
         progress.memory.push(held.settle());
         finished
     });
-    result.cut_short = scan.cut_short(Stop::first([progress.stop, finished.err()]))?;
-    Ok(CountResult { work: scan.sources.work(), _memory: progress.memory, ..result })
+    let stop = Stop::first([progress.stop, finished.err()]);
+    result.cut_short = scan.cut_short(stop)?;
+    Ok((CountResult { work: scan.sources.work(), _memory: progress.memory, ..result }, stop))
 }
 
 /// Joins the tables of the workers, and adds up the windows.
@@ -143,24 +172,30 @@ fn finish(
     held: &mut HeldMemory<'_>,
     guard: &QueryGuard,
 ) -> Result<(), Stop> {
-    let mut joined: BTreeMap<LabelSet, (Vec<_>, Vec<_>)> = BTreeMap::new();
+    let mut joined: BTreeMap<LabelSet, (Vec<_>, Vec<_>, Vec<_>)> = BTreeMap::new();
     for mut table in tables {
         for (labels, series) in table.series {
             table.lines[series].flush();
-            let Lines { cells, samples, .. } = std::mem::take(&mut table.lines[series]);
-            guard.spend(WORK_PER_LINE * (1 + cells.len() + samples.len()))?;
+            let Lines { cells, samples, summaries, .. } = std::mem::take(&mut table.lines[series]);
+            guard.spend(WORK_PER_LINE * (1 + cells.len() + samples.len() + summaries.len()))?;
             // None of its lines had a sample in a window.
-            if cells.is_empty() && samples.is_empty() {
+            if cells.is_empty() && samples.is_empty() && summaries.is_empty() {
                 continue;
             }
             let all = joined.entry(labels).or_default();
             all.0.extend(cells);
             all.1.extend(samples);
+            all.2.extend(summaries);
         }
     }
-    for (labels, (mut cells, mut samples)) in joined {
+    for (labels, (mut cells, mut samples, mut summaries)) in joined {
         let mut values = Vec::new();
         if let RangeFunction::OfEach(statistic) = request.function {
+            // One of the two lists is empty.
+            slide_summaries(&mut summaries, statistic, guard, |window, found| {
+                result.is_approximate |= found.is_approximate;
+                push_value(&mut values, request, held, guard, window, WindowStats::from_value(found.value))
+            })?;
             slide_samples(&mut samples, request.windows, |window, samples| {
                 guard.spend(WORK_PER_LINE * samples.len())?;
                 push_value(
@@ -203,15 +238,18 @@ const WORK_PER_LINE: usize = 32;
 pub(super) struct Table {
     series: HashMap<LabelSet, usize, TextHash>,
     lines: Vec<Lines>,
+    /// The statistic whose samples are summarized instead of kept.
+    summarized: Option<Statistic>,
 }
 
-/// What is kept of the lines of a series: samples for a statistic, and otherwise cells.
+/// What is kept of the lines of a series: samples or their summaries for a statistic, and otherwise cells.
 #[derive(Default)]
 struct Lines {
     cells: HashMap<Cell, WindowStats, TextHash>,
     /// The cell of the last line, and what has not been added to it yet.
     last: Option<(Cell, WindowStats)>,
     samples: Vec<Sample>,
+    summaries: HashMap<Cell, CellSamples, TextHash>,
 }
 
 impl Table {
@@ -252,7 +290,14 @@ impl Table {
         Ok(())
     }
 
-    fn add_sample(&mut self, series: usize, sample: Sample, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
+    fn add_sample(&mut self, series: usize, cell: Cell, sample: Sample, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
+        if let Some(statistic) = self.summarized {
+            let summaries = &mut self.lines[series].summaries;
+            if !summaries.contains_key(&cell) {
+                held.take(4 * size_of::<CellSamples>() as u64)?;
+            }
+            return summaries.entry(cell).or_insert_with(|| CellSamples::new(sample)).add(sample, statistic, held);
+        }
         // The list grows by doubling, and is copied when the workers' tables are joined.
         held.take(4 * size_of::<Sample>() as u64)?;
         self.lines[series].samples.push(sample);
@@ -280,7 +325,7 @@ struct Counter<'a> {
 }
 
 impl<'a> Counter<'a> {
-    fn new(request: &'a CountRequest<'a>) -> Result<Counter<'a>, QueryError> {
+    fn new(request: &'a CountRequest<'a>, summarized: Option<Statistic>) -> Result<Counter<'a>, QueryError> {
         let (sources, mut fields) = match request.grouping {
             Grouping::By(names) => {
                 (names.iter().map(|name| (&**name, request.keys.source(name))).collect(), Vec::new())
@@ -295,7 +340,8 @@ impl<'a> Counter<'a> {
         }
         let needs_lines = matches!(request.function, RangeFunction::Bytes | RangeFunction::BytesRate);
         let columns = label_columns(request.plan, (!needs_lines).then_some(request.grouping))?;
-        Ok(Counter { request, steps: LineSteps::new(request.plan)?, columns, sources, fields, table: Table::default() })
+        let table = Table { summarized, ..Table::default() };
+        Ok(Counter { request, steps: LineSteps::new(request.plan)?, columns, sources, fields, table })
     }
 
     fn needs_entries(&self) -> bool {
@@ -438,7 +484,7 @@ impl<'a> Counter<'a> {
         for ((&row, value), series) in selected.passed.iter().zip(values).zip(series) {
             let Some((value, cell)) = value.zip(cells(row)) else { continue };
             match &positions {
-                Some(positions) => self.table.add_sample(series, (positions.at(row), value), held)?,
+                Some(positions) => self.table.add_sample(series, cell, (positions.at(row), value), held)?,
                 None => self.table.add(series, cell, value, held)?,
             }
         }
@@ -476,7 +522,7 @@ impl<'a> Counter<'a> {
             });
             let series = self.table.series(labels.map(|(name, value, _)| (name, value)), held, guard)?;
             if let RangeFunction::OfEach(_) = function {
-                self.table.add_sample(series, (record.position, value), held)?;
+                self.table.add_sample(series, cell, (record.position, value), held)?;
             } else {
                 self.table.add(series, cell, value, held)?;
             }

@@ -6,9 +6,10 @@
 //! Start at [`LabelColumns::select`].
 
 use super::TextRow;
-use super::label_sources::{GroupSources, KNOWN_BYTES_MAX, MARKS_BYTES, SKELETONS_MAX, SourceFinder};
+use super::label_sources::{GroupSources, SKELETONS_MAX, STREAMS_MAX, SourceFinder};
 use crate::limits::ENTRY_BYTES;
 use crate::scan::{HeldMemory, Matches};
+use crate::skeleton_cache;
 use arrow_array::Array;
 use arrow_buffer::BooleanBuffer;
 use engine::{AttributeColumn, BodyKind, Mark};
@@ -18,6 +19,7 @@ use logql::{LabelSteps, StreamLabel};
 use model::Severity;
 use record_store::RecordColumns;
 use std::collections::HashMap;
+use std::sync::Arc;
 
 /// How many results a [`Recent`] keeps.
 const RECENT_SLOTS: usize = 2_048;
@@ -59,10 +61,11 @@ pub(super) struct LabelColumns {
     charged_bytes: u64,
 }
 
-/// The labels of the streams and severities of a row group, numbered as they are met.
+/// The labels of the streams and severities of a row group or of the head, numbered as they are met.
 #[derive(Debug, Default)]
 struct StreamLabels {
-    numbers: HashMap<(u32, u8), usize, basics::TextHash>,
+    /// By the address of a stream, which the snapshot keeps alive.
+    numbers: HashMap<(usize, u8), usize, basics::TextHash>,
     labels: Vec<Vec<StreamLabel>>,
     bytes: u64,
 }
@@ -105,11 +108,14 @@ impl LabelColumns {
     ) -> Result<SelectedMatches<'a>, Stop> {
         let columns = matches.slice.columns();
         let batch = columns.batch();
-        let Some((lines, number)) = batch.shredded().zip(batch.opened_number()) else {
+        guard.spend(batch.shredding_work())?;
+        let Some((lines, number)) = batch.field_columns().zip(batch.opened_number()) else {
             return Ok(SelectedMatches::all(matches));
         };
         if self.group.0 != number {
-            self.streams = StreamLabels::default();
+            if batch.group().is_some() || self.streams.labels.len() > STREAMS_MAX {
+                self.streams = StreamLabels::default();
+            }
             self.generation += 1;
             self.charge(lines.skeletons().texts().len(), held)?;
             self.group = (number, self.finder.find(&self.steps, batch, guard)?);
@@ -194,7 +200,7 @@ impl LabelColumns {
 
     /// Finds the keys of a label for the records that passed so far. Those without one become undecided.
     fn fill_keys<'a>(&mut self, label: usize, columns: RecordColumns<'a>, selected: &mut SelectedMatches<'a>) {
-        let Some((sources, lines)) = self.group.1.as_ref().zip(columns.batch().shredded()) else { return };
+        let Some((sources, lines)) = self.group.1.as_ref().zip(columns.batch().field_columns()) else { return };
         let keys = &mut self.keys[label];
         let first = selected.first_row;
         let skeletons = lines.skeletons();
@@ -220,13 +226,9 @@ impl LabelColumns {
             for &row in &selected.passed {
                 let row_key = (streams[row], severities[row]);
                 if last.0 != Some(row_key) {
-                    last = (
-                        Some(row_key),
-                        self.streams.number(row_key, || {
-                            self.steps
-                                .for_stream(&columns.batch().streams()[row_key.0 as usize], Severity(row_key.1).level())
-                        }),
-                    );
+                    let stream = &columns.batch().streams()[streams[row] as usize];
+                    let labels = || self.steps.for_stream(stream, Severity(severities[row]).level());
+                    last = (Some(row_key), self.streams.number((Arc::as_ptr(stream).addr(), severities[row]), labels));
                 }
                 if let StreamLabel::Fixed(text) = &self.streams.labels[last.1][label] {
                     keys[row - first] =
@@ -245,8 +247,9 @@ impl LabelColumns {
         let recent_keys =
             self.steps.filters.iter().map(|(_, labels)| labels.len() + 1).sum::<usize>() + self.texts.len() + 4;
         let keys = (RECENT_SLOTS * recent_keys + SLICE_RECORDS * (self.texts.len() + 2)) * size_of::<Key>();
-        let needed =
-            (keys + KNOWN_BYTES_MAX + skeleton_count.min(SKELETONS_MAX) * MARKS_BYTES) as u64 + self.streams.bytes;
+        let marks = skeleton_count.min(SKELETONS_MAX) * skeleton_cache::ENTRY_BYTES;
+        let addresses = 4 * STREAMS_MAX * size_of::<usize>();
+        let needed = (keys + marks + addresses) as u64 + self.streams.bytes;
         held.take(needed.saturating_sub(self.charged_bytes))?;
         self.charged_bytes = self.charged_bytes.max(needed);
         Ok(())
@@ -304,7 +307,7 @@ impl Key {
 }
 
 impl StreamLabels {
-    fn number(&mut self, of: (u32, u8), labels: impl FnOnce() -> Vec<StreamLabel>) -> usize {
+    fn number(&mut self, of: (usize, u8), labels: impl FnOnce() -> Vec<StreamLabel>) -> usize {
         *self.numbers.entry(of).or_insert_with(|| {
             let labels = labels();
             self.bytes += labels.iter().map(|label| ENTRY_BYTES + label.text().len() as u64).sum::<u64>() + ENTRY_BYTES;

@@ -1,7 +1,8 @@
-//! Where the records of a shredded row group have the labels that `| json` or `| logfmt` would give them.
+//! Where the records of a shredded batch have the labels that `| json` or `| logfmt` would give them.
 //!
 //! The real parsers decide, once for each skeleton ([`engine::Mark`]). Whatever is in doubt is left to a record's entry.
 
+use crate::skeleton_cache::{ENTRY_BYTES, SkeletonCache};
 use arrow_array::Array;
 use arrow_buffer::BooleanBuffer;
 use basics::TextHash;
@@ -9,15 +10,14 @@ use engine::{Batch, BodyKind, Mark, ShreddedLines};
 use filter::{QueryGuard, Stop};
 use logql::{LabelSteps, StreamLabel};
 use model::{Field, Filter, Level};
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashSet};
 use std::rc::Rc;
+use std::sync::Arc;
 
 /// In a row group with more skeletons, each line is parsed. Parsing a skeleton costs as much as parsing a few lines.
 pub(super) const SKELETONS_MAX: usize = 4_096;
-/// The memory of the skeletons whose marks are remembered. At the limit all are forgotten.
-pub(super) const KNOWN_BYTES_MAX: usize = 128 << 10;
-/// The memory of a skeleton's marks, at most.
-pub(super) const MARKS_BYTES: usize = 448;
+/// Most streams that a worker remembers from one batch of the head to the next.
+pub(super) const STREAMS_MAX: usize = 1_024;
 
 /// For each label its column in the lines of a skeleton, if they have the label. `None` when they need entries.
 pub(super) type Marks = Option<Rc<[Option<Mark>]>>;
@@ -41,10 +41,11 @@ pub(super) struct GroupSources {
 #[derive(Debug, Default)]
 pub(super) struct SourceFinder {
     required: Option<RequiredValue>,
-    /// The part that the following fields describe.
-    part: usize,
-    known: HashMap<Box<str>, Marks, TextHash>,
-    known_bytes: usize,
+    known: SkeletonCache<Marks>,
+    /// The addresses of the streams that `are_parsed` holds for. The snapshot keeps them alive.
+    streams: HashSet<usize, TextHash>,
+    /// The address of the list of streams of the last batch.
+    stream_list: usize,
     /// By label: no stream or level affects it.
     pub(super) are_parsed: Vec<bool>,
 }
@@ -74,26 +75,14 @@ impl SourceFinder {
         batch: &Batch,
         guard: &QueryGuard,
     ) -> Result<Option<GroupSources>, Stop> {
-        let lines = batch.shredded().filter(|lines| lines.skeletons().texts().len() <= SKELETONS_MAX);
-        let Some((lines, group)) = lines.zip(batch.group()) else { return Ok(None) };
-        let part = group.part_key();
-        if part != self.part {
-            self.part = part;
-            (self.known, self.known_bytes) = Default::default();
-            guard.spend(batch.streams().len() * MARKS_BYTES)?;
-            self.are_parsed = vec![true; steps.labels.len()];
-            for (stream, level) in
-                batch.streams().iter().flat_map(|stream| [(stream, None), (stream, Some(Level::Info))])
-            {
-                let labels = self.are_parsed.iter_mut().zip(steps.for_stream(stream, level));
-                for (is_parsed, label) in labels {
-                    *is_parsed &= label == StreamLabel::Parsed;
-                }
-            }
+        let lines = batch.field_columns().filter(|lines| lines.skeletons().texts().len() <= SKELETONS_MAX);
+        let Some(lines) = lines else { return Ok(None) };
+        self.add_streams(steps, batch, guard)?;
+        self.known.begin(lines);
+        let mut marks: Vec<Marks> = Vec::with_capacity(lines.skeletons().texts().len());
+        for format in lines.skeletons().texts().iter().map(Option::unwrap_or_default) {
+            marks.push(self.known.get(format, guard, || compute_marks(steps, lines, format, guard))?);
         }
-        let formats = lines.skeletons().texts().iter().map(Option::unwrap_or_default);
-        let marks: Vec<Marks> =
-            formats.map(|format| self.marks(steps, lines, format, guard)).collect::<Result<_, _>>()?;
         let skeletons = lines.skeletons();
         let plain: Marks = steps.ignores_plain_lines().then(|| vec![None; steps.labels.len()].into());
         let used = || marks.iter().chain(skeletons.nulls().map(|_| &plain));
@@ -113,25 +102,30 @@ impl SourceFinder {
         Ok(Some(sources))
     }
 
-    fn marks(
-        &mut self,
-        steps: &LabelSteps,
-        lines: ShreddedLines<'_>,
-        format: &str,
-        guard: &QueryGuard,
-    ) -> Result<Marks, Stop> {
-        guard.spend(format.len())?;
-        if let Some(known) = self.known.get(format) {
-            return Ok(known.clone());
+    /// Finds out which labels the streams of a batch affect.
+    fn add_streams(&mut self, steps: &LabelSteps, batch: &Batch, guard: &QueryGuard) -> Result<(), Stop> {
+        let list = batch.streams().as_ptr().addr();
+        if self.stream_list == list {
+            return Ok(());
         }
-        let marks = compute_marks(steps, lines, format, guard)?;
-        self.known_bytes += format.len() + MARKS_BYTES;
-        if self.known_bytes <= KNOWN_BYTES_MAX {
-            drop(self.known.insert(format.into(), marks.clone()));
-        } else {
-            (self.known, self.known_bytes) = Default::default();
+        // The batches of the head have most of their streams in common, and parts have none.
+        if batch.group().is_some() || self.streams.is_empty() || self.streams.len() > STREAMS_MAX {
+            self.streams = HashSet::default();
+            self.are_parsed = vec![true; steps.labels.len()];
         }
-        Ok(marks)
+        for stream in batch.streams() {
+            if batch.group().is_none() && !self.streams.insert(Arc::as_ptr(stream).addr()) {
+                continue;
+            }
+            guard.spend(ENTRY_BYTES)?;
+            for level in [None, Some(Level::Info)] {
+                for (is_parsed, label) in self.are_parsed.iter_mut().zip(steps.for_stream(stream, level)) {
+                    *is_parsed &= label == StreamLabel::Parsed;
+                }
+            }
+        }
+        self.stream_list = list;
+        Ok(())
     }
 
     fn possible(&self, sources: &GroupSources, lines: ShreddedLines<'_>, records: usize) -> Option<BooleanBuffer> {

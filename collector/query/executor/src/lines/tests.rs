@@ -8,8 +8,8 @@ use model::{Severity, Stream};
 use proptest::prelude::*;
 use proptest::sample::select;
 use query_testkit::{
-    NOW, TENANT, build_guard, build_sealed_snapshot, build_snapshot, dataset, exact, new_logs, record,
-    store_with_parts, text, unlimited_guard,
+    NOW, TENANT, build_guard, build_sealed_snapshot, build_snapshot, dataset, exact, guard_with_memory, new_logs,
+    record, store_with_parts, text, unlimited_guard,
 };
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -468,5 +468,51 @@ fn sums_and_averages_do_not_depend_on_the_order_or_the_place_of_their_lines() {
             snapshots.each_ref().map(|snapshot| counted(snapshot, "{} | logfmt | unwrap took", &[], function, windows));
         assert_eq!(results[0].len(), 1);
         assert!(results.iter().all(|result| *result == results[0]), "{results:?}");
+    }
+}
+
+/// Runs a statistic of `took` in overlapping windows, over 40,000 lines whose logarithms of `took` are uniform.
+fn statistics_with_memory(statistic: Statistic, memory_bytes: [u64; 2]) -> [CountResult; 2] {
+    let mut chance = testkit::faulty_disk::Chance::new(7);
+    let lines = (0..40_000).map(|_| record(&format!("took={:.3}", (chance.index(9_000) as f64 / 1_000.0).exp())));
+    let snapshot = build_sealed_snapshot(&numbered(lines.collect()));
+    let plan = &build_plan(&snapshot, "{} | logfmt | unwrap took");
+    let step = Duration::from_nanos(7_000);
+    let request = CountRequest {
+        plan,
+        grouping: &Grouping::By(Vec::new()),
+        keys: &logql::Keys::default(),
+        function: RangeFunction::OfEach(statistic),
+        windows: Windows { first_end: Timestamp(NOW.0 + 100), step, count: 8, length: Duration::from_nanos(17_000) },
+        range: TimeRange::ALL,
+    };
+    memory_bytes.map(|bytes| count_lines(&snapshot, &request, &guard_with_memory(bytes)).unwrap())
+}
+
+mod bounded {
+    use super::*;
+
+    #[test]
+    fn statistics_of_more_values_than_fit_the_memory_finish_within_their_bounds() {
+        let cases = [
+            (Statistic::Quantile(0.01), 0.01),
+            (Statistic::Quantile(0.99), 0.01),
+            (Statistic::Deviation, 1e-9),
+            (Statistic::First, 0.0),
+            (Statistic::Last, 0.0),
+        ];
+        for (statistic, error) in cases {
+            let [exact, bounded] = statistics_with_memory(statistic, [64 * basics::MIB, 7 * basics::MIB]);
+            assert_eq!((exact.cut_short, bounded.cut_short), (None, None), "{statistic:?}");
+            assert!(!exact.is_approximate);
+            assert_eq!(bounded.is_approximate, matches!(statistic, Statistic::Quantile(_)), "{statistic:?}");
+            assert!(bounded.work.groups_opened > exact.work.groups_opened, "the records were read again");
+            let [want, found] = [&exact, &bounded].map(|result| &result.series[0].1);
+            assert_eq!((found.len(), want.len()), (8, 8));
+            assert!((found[0].1 / want[0].1 - 1.0).abs() < 1e-9, "a window with few values stays exact");
+            for ((_, found), (_, want)) in found.iter().zip(want) {
+                assert!((found / want - 1.0).abs() <= error, "{statistic:?}: {found} instead of {want}");
+            }
+        }
     }
 }

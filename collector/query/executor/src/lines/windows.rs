@@ -198,7 +198,7 @@ pub(super) fn slide_samples<E>(
 }
 
 /// Computes a statistic of the one or more samples of a window.
-#[expect(clippy::cast_precision_loss, clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "ranks")]
+#[expect(clippy::cast_precision_loss, reason = "a count of samples")]
 pub(super) fn compute_statistic(statistic: Statistic, samples: &[Sample], window: TimeRange) -> f64 {
     let values = samples.iter().map(|(_, value)| *value);
     let count = samples.len() as f64;
@@ -211,14 +211,17 @@ pub(super) fn compute_statistic(statistic: Statistic, samples: &[Sample], window
         }
         Statistic::Deviation => compute_statistic(Statistic::Variance, samples, window).sqrt(),
         Statistic::CounterRate => counter_rate(samples, window),
-        Statistic::Quantile(share) => {
-            let mut values: Vec<f64> = values.collect();
-            let rank = share * (count - 1.0);
-            let (_, lower, above) = values.select_nth_unstable_by(rank as usize, f64::total_cmp);
-            let upper = if rank.fract() > 0.0 { above.iter().copied().min_by(f64::total_cmp) } else { None };
-            upper.map_or(*lower, |upper| *lower * (1.0 - rank.fract()) + upper * rank.fract())
-        }
+        Statistic::Quantile(share) => exact_quantile(values.collect(), share),
     }
+}
+
+/// Interpolates between the two nearest of one or more values.
+#[expect(clippy::cast_precision_loss, clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "ranks")]
+pub(super) fn exact_quantile(mut values: Vec<f64>, share: f64) -> f64 {
+    let rank = share * (values.len() - 1) as f64;
+    let (_, lower, above) = values.select_nth_unstable_by(rank as usize, f64::total_cmp);
+    let upper = if rank.fract() > 0.0 { above.iter().copied().min_by(f64::total_cmp) } else { None };
+    upper.map_or(*lower, |upper| *lower * (1.0 - rank.fract()) + upper * rank.fract())
 }
 
 /// The increase is extended to an end of the window if a sample is near it, and by half an interval otherwise. It is not

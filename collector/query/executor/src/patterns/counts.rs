@@ -283,6 +283,7 @@ impl Accumulator for Reader<'_, '_> {
             };
             let collector = columns.collector();
             let source = matches.source;
+            let row = matches.source_row(row);
             counted.newest = counted.newest.max(NewestRecord { time, sequence, collector, source, row });
             if let Some(cell) = cell
                 && group.is_none()

@@ -12,9 +12,11 @@ mod columns;
 use super::cell::Cell;
 use super::view::View;
 use crate::limits::{PARSED_FIELDS_MAX, PARSED_NAME_BYTES_MAX};
+use crate::skeleton_cache::SkeletonCache;
+use columns::FieldSources;
 use filter::{CompiledFilter, QueryError, QueryGuard, SharedVerdicts, Stop, compile_regex, json_fields, logfmt_fields};
 use model::{Attributes, Field, InterruptibleRegex, ParseSyntax, Value};
-use std::cell::OnceCell;
+use std::cell::{OnceCell, RefCell};
 use std::sync::Arc;
 
 /// A pipe that makes fields.
@@ -26,6 +28,8 @@ pub(crate) struct Parse {
     prefilter: OnceCell<Option<Box<CompiledFilter>>>,
     /// What the parts' indexes say about that filter.
     verdicts: Arc<SharedVerdicts>,
+    /// For each list of wanted fields, where the lines of recent skeletons have them.
+    skeletons: RefCell<Vec<(Vec<Field>, SkeletonCache<FieldSources>)>>,
 }
 
 #[derive(Debug)]
@@ -53,6 +57,7 @@ impl Parse {
             how,
             prefilter: OnceCell::new(),
             verdicts: Arc::default(),
+            skeletons: RefCell::default(),
         })
     }
 

@@ -11,7 +11,6 @@ mod aggregate;
 mod distinct;
 mod exact_sum;
 mod measured;
-mod quantile_sketch;
 mod statistic;
 mod texts;
 

@@ -81,6 +81,15 @@ impl<'a> Matches<'a> {
         if self.count() == all.len() { all.rev().collect() } else { self.rows_backwards().collect() }
     }
 
+    /// The number in its source of a row of the batch, which may hold only some records of a row group.
+    pub(crate) fn source_row(&self, row: usize) -> usize {
+        self.picked_rows().map_or(row, |rows| rows[row])
+    }
+
+    fn picked_rows(&self) -> Option<&'a [usize]> {
+        self.slice.columns().batch().group()?.picked_rows()
+    }
+
     /// Reads the times and sequences.
     #[inline]
     pub(crate) fn positions(&self) -> Result<Positions<'a>, UnreadableColumn> {
@@ -90,6 +99,7 @@ impl<'a> Matches<'a> {
             sequences: columns.sequences()?,
             collector: columns.collector(),
             source: self.source,
+            picked_rows: self.picked_rows(),
         })
     }
 }
@@ -110,6 +120,7 @@ pub(crate) struct Positions<'a> {
     sequences: &'a [u64],
     collector: CollectorId,
     source: usize,
+    picked_rows: Option<&'a [usize]>,
 }
 
 impl Positions<'_> {
@@ -122,6 +133,7 @@ impl Positions<'_> {
     /// Where to find a row again.
     #[inline]
     pub(crate) fn found(&self, row: usize) -> FoundRecord {
-        FoundRecord { position: self.at(row), source: self.source, row }
+        let source_row = self.picked_rows.map_or(row, |rows| rows[row]);
+        FoundRecord { position: self.at(row), source: self.source, row: source_row }
     }
 }

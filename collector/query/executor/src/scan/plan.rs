@@ -9,10 +9,12 @@
 //! one that was.
 //!
 //! The row groups of a clustered part overlap too much to stay open together. So each is read to its end once it is opened.
+//!
+//! Where a filter leaves few streams of a row group, only their records are opened. They are neighbours, so most pages stay packed.
 
 use super::fetched::NewPage;
 use super::sources::Sources;
-use crate::limits::WORK_PER_GROUP;
+use crate::limits::{NARROWED_SHARE, WORK_PER_GROUP};
 use crate::sequences::{Sequences, may_exceed};
 use basics::Timestamp;
 use engine::{Batch, StoredGroup};
@@ -84,6 +86,8 @@ struct Unread {
     end: usize,
     /// A row group that was not opened yet.
     is_closed: bool,
+    /// The only records of a row group that are opened. `start` and `end` then count among these.
+    only: Option<Arc<[usize]>>,
 }
 
 /// The next slice to read.
@@ -210,11 +214,18 @@ impl Unread {
         if rows.is_empty() {
             return None;
         }
-        Some(Unread { newest: batch.position(last), source, start: rows.start, end: rows.end, is_closed: false })
+        Some(Unread {
+            newest: batch.position(last),
+            source,
+            start: rows.start,
+            end: rows.end,
+            is_closed: false,
+            only: None,
+        })
     }
 
     fn unfetched(newest: RecordPosition) -> Unread {
-        Unread { newest, source: UNFETCHED, start: 0, end: 0, is_closed: true }
+        Unread { newest, source: UNFETCHED, start: 0, end: 0, is_closed: true, only: None }
     }
 }
 
@@ -230,7 +241,7 @@ impl<'s> ReadPlan<'s> {
             .filter_map(|(source, batch)| Unread::from_sorted(source, batch, &window, sources.arrived()));
         let stored = sources.stored().map(|(source, group)| {
             let newest = window.newest(group.time_range());
-            Unread { newest, source, start: 0, end: group.records(), is_closed: true }
+            Unread { newest, source, start: 0, end: group.records(), is_closed: true, only: None }
         });
         let unfetched = sources.fetches().then(|| Unread::unfetched(window.newest(TimeRange::ALL)));
         let unread = in_memory.chain(stored).chain(unfetched).collect();
@@ -289,15 +300,18 @@ impl<'s> ReadPlan<'s> {
                 self.unread.pop();
                 continue;
             }
-            let batch = self.sources.batch(unread.source, guard)?;
             if unread.is_closed {
-                if self.is_rare && !self.has_match(&batch, guard)? {
-                    self.unread.pop();
-                    continue;
+                let source = unread.source;
+                let only = self.possible_rows(source, guard)?;
+                let batch = self.sources.narrowed_batch(source, only.as_ref(), guard)?;
+                let has_match = !self.is_rare || self.has_match(&batch, guard)?;
+                let unread = self.unread.pop().expect("it was looked at");
+                if has_match {
+                    self.open(Unread { end: batch.len(), only, ..unread }, &batch);
                 }
-                self.open(&batch);
                 continue;
             }
+            let batch = self.sources.narrowed_batch(unread.source, unread.only.as_ref(), guard)?;
             let mut start = unread.start.max(unread.end.saturating_sub(self.slice_records));
             if let Some(floor) = floor
                 && batch.is_sorted()
@@ -316,6 +330,32 @@ impl<'s> ReadPlan<'s> {
             }
             return Ok(Some(NextSlice { source: unread.source, batch, start, end: unread.end, candidates }));
         }
+    }
+
+    /// The records of a row group whose streams may match, if they are few.
+    fn possible_rows(&self, source: usize, guard: &QueryGuard) -> Result<Option<Arc<[usize]>>, Stop> {
+        let group = self.sources.group(source).filter(|_| self.sources.may_narrow());
+        let streams = group.and_then(|group| self.compiled.possible_streams(group, guard));
+        let Some(streams) = streams else { return Ok(None) };
+        let batch = self.sources.batch(source, guard)?;
+        let numbers = batch.stream_indexes();
+        // Reading the whole row group reports the damage.
+        if batch.damage().is_some() {
+            return Ok(None);
+        }
+        guard.spend(numbers.len())?;
+        let mut rows = Vec::new();
+        let mut start = 0;
+        for run in numbers.chunk_by(|current, next| current == next) {
+            if streams[run[0] as usize] {
+                if (rows.len() + run.len()) * NARROWED_SHARE > numbers.len() {
+                    return Ok(None);
+                }
+                rows.extend(start..start + run.len());
+            }
+            start += run.len();
+        }
+        Ok((!rows.is_empty()).then(|| rows.into()))
     }
 
     /// Replaces the unfetched records, which are the newest unread ones, by their next page and the rest.
@@ -371,8 +411,7 @@ impl<'s> ReadPlan<'s> {
     }
 
     /// Takes a row group apart into slices. Those without a record inside the window are left out.
-    fn open(&mut self, batch: &Batch) {
-        let Some(unread) = self.unread.pop() else { return };
+    fn open(&mut self, unread: Unread, batch: &Batch) {
         if !self.is_ordered || is_clustered(batch) {
             let slices = (0..unread.end).step_by(self.slice_records).map(|start| {
                 let end = unread.end.min(start + self.slice_records);
@@ -399,7 +438,7 @@ impl<'s> ReadPlan<'s> {
                 }
             });
             if let Some(newest) = newest {
-                self.unread.push(Unread { newest, source: unread.source, start, end, is_closed: false });
+                self.unread.push(Unread { newest, start, end, is_closed: false, ..unread.clone() });
             }
         }
         // Notes damage to the durations, which may have left no slice to find it in.
@@ -407,7 +446,7 @@ impl<'s> ReadPlan<'s> {
     }
 
     /// Advances past a slice that has been read.
-    pub(crate) fn pass(&mut self, slice: &NextSlice, floor: Option<RecordPosition>) {
+    pub(crate) fn pass(&mut self, slice: &NextSlice) {
         let Some(mut unread) = self.unread.pop() else { return };
         debug_assert_eq!(unread.source, slice.source, "slices are read one by one");
         unread.end = slice.start;
@@ -417,11 +456,8 @@ impl<'s> ReadPlan<'s> {
         let last = unread.end - 1;
         debug_assert!(slice.batch.is_sorted(), "a slice of a row group is read as one");
         unread.newest = slice.batch.position(last);
-        if floor.is_some_and(|floor| unread.newest <= floor) {
-            self.has_passed_over = true;
-        } else {
-            self.unread.push(unread);
-        }
+        // The rest stays even below the floor, which falls as a trace turns out to be older.
+        self.unread.push(unread);
     }
 
     /// Abandons the rest of a slice's source, which is damaged.

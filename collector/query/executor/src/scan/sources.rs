@@ -37,6 +37,7 @@ pub(crate) struct Sources {
     /// The open row groups, the most recently used last.
     opened: RefCell<Vec<OpenGroup>>,
     opened_max: Cell<usize>,
+    may_narrow: Cell<bool>,
     work: Cell<Work>,
     /// What this thread had read before.
     read_before: Cell<BytesRead>,
@@ -93,6 +94,8 @@ struct StoredSource {
 #[derive(Debug)]
 struct OpenGroup {
     source: usize,
+    /// Only some of its records were opened.
+    is_narrowed: bool,
     batch: Arc<Batch>,
     _memory: Reservation,
 }
@@ -105,6 +108,7 @@ impl Default for Sources {
             worker_count: 1,
             opened: RefCell::default(),
             opened_max: Cell::new(OPEN_GROUPS_MAX),
+            may_narrow: Cell::new(true),
             work: Cell::default(),
             read_before: Cell::new(BytesRead::for_this_thread()),
         }
@@ -309,6 +313,17 @@ impl Sources {
 
     /// A source's batch.
     pub(crate) fn batch(&self, source: usize, guard: &QueryGuard) -> Result<Arc<Batch>, Stop> {
+        self.narrowed_batch(source, None, guard)
+    }
+
+    /// A source's batch, or the batch of these records of a row group. One scan narrows a row group in only one way.
+    pub(super) fn narrowed_batch(
+        &self,
+        source: usize,
+        rows: Option<&Arc<[usize]>>,
+        guard: &QueryGuard,
+    ) -> Result<Arc<Batch>, Stop> {
+        let is_narrowed = rows.is_some();
         if let Some(batch) = self.list.in_memory.get(source) {
             return Ok(batch.clone());
         }
@@ -316,11 +331,16 @@ impl Sources {
             return fetched.batch(number, guard);
         }
         let mut opened = self.opened.borrow_mut();
-        if let Some(index) = opened.iter().position(|opened| opened.source == source) {
+        if let Some(index) =
+            opened.iter().position(|opened| opened.source == source && opened.is_narrowed == is_narrowed)
+        {
             let found = opened.remove(index);
             let batch = found.batch.clone();
             opened.push(found);
             return Ok(batch);
+        }
+        if is_narrowed && let Some(whole) = opened.iter().position(|opened| opened.source == source) {
+            self.close(opened.remove(whole));
         }
         if opened.len() >= self.opened_max.get() {
             self.close(opened.remove(0));
@@ -332,9 +352,12 @@ impl Sources {
             self.close(opened.remove(0));
         }
         let memory = guard.reserve(bytes)?;
-        let batch = Arc::new(group.clone().open());
+        let batch = Arc::new(match rows {
+            Some(rows) => group.clone().open_only(rows.clone()),
+            None => group.clone().open(),
+        });
         stored.was_opened.store(true, Relaxed);
-        opened.push(OpenGroup { source, batch: batch.clone(), _memory: memory });
+        opened.push(OpenGroup { source, is_narrowed, batch: batch.clone(), _memory: memory });
         Ok(batch)
     }
 
@@ -461,6 +484,15 @@ impl Sources {
     /// Keeps one row group open at a time: they are read one after the other.
     pub(crate) fn read_one_by_one(&self) {
         self.opened_max.set(1);
+    }
+
+    /// Opens only whole row groups, for a query that reads its matches from the batches of the running scan.
+    pub(crate) fn never_narrow(&self) {
+        self.may_narrow.set(false);
+    }
+
+    pub(super) fn may_narrow(&self) -> bool {
+        self.may_narrow.get()
     }
 
     /// Closes the row groups and pages that are open.

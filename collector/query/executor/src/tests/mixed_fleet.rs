@@ -192,8 +192,13 @@ proptest! {
         // Parts that are sealed, merged into a stripe, and merged by copying their row groups.
         let (parts, count) = fleet.pick(&[(2, 300), (8, 20), (8, 110), (8, 200)]);
         fleet.add_parts(parts, count);
-        let fresh = fleet.request(100);
-        fleet.store.append(vec![fresh]);
+        // The first batch of the head chooses the columns of all, whatever the later ones hold.
+        let first_syntax = fleet.pick(&SYNTAXES);
+        for (syntax, count) in [(first_syntax, 520), (syntax, 100)] {
+            fleet.syntax = syntax;
+            let fresh = fleet.request(count);
+            fleet.store.append(vec![fresh]);
+        }
         let dataset = fleet.dataset();
         for _ in 0..12 {
             let service = fleet.chance.number() % SERVICES;
@@ -279,13 +284,13 @@ fn an_export_of_clustered_records_in_many_pages_survives_its_deadlines() {
 }
 
 #[test]
-fn fresh_lines_are_parsed_once_and_their_index_is_charged_until_the_seal() {
+fn fresh_lines_are_shredded_once_and_their_columns_are_charged_until_the_seal() {
     let budget = MemoryBudget::new(64 * MIB);
     let mut fleet = Fleet::new(3, Syntax::Json);
     let request = NewRecords { reservation: budget.try_reserve(MIB), ..fleet.request(500) };
     fleet.store.append(vec![request]);
     let dataset = fleet.dataset();
-    let unparsed_bytes = || dataset.snapshot.batches()[0].body_field_work("s2_f2");
+    let unparsed_bytes = || dataset.snapshot.batches()[0].shredding_work();
     let head_bytes = budget.used_bytes();
     assert!(unparsed_bytes() > 0);
     check_pages(&dataset, "body.s1_f1:*", 10);
@@ -294,4 +299,68 @@ fn fresh_lines_are_parsed_once_and_their_index_is_charged_until_the_seal() {
     drop(dataset);
     fleet.store.seal_all().unwrap();
     assert_eq!(budget.used_bytes(), 0);
+}
+
+#[test]
+fn shredding_fresh_lines_leaves_a_third_of_the_budget_to_senders() {
+    let budget = MemoryBudget::new(60 * MIB);
+    let mut fleet = Fleet::new(3, Syntax::Json);
+    let request = NewRecords { reservation: budget.try_reserve(MIB), ..fleet.request(500) };
+    fleet.store.append(vec![request]);
+    let _others = budget.try_reserve(budget.free_bytes() - 20 * MIB).unwrap();
+    check_pages(&fleet.dataset(), "body.s1_f1:*", 10);
+    assert_eq!(budget.free_bytes(), 20 * MIB);
+}
+
+#[test]
+fn fresh_lines_are_parsed_by_each_query_when_the_budget_has_no_room() {
+    let budget = MemoryBudget::new(4 * MIB);
+    let mut fleet = Fleet::new(3, Syntax::Json);
+    let request = NewRecords { reservation: budget.try_reserve(MIB), ..fleet.request(500) };
+    fleet.store.append(vec![request]);
+    let _others = budget.try_reserve(budget.free_bytes()).unwrap();
+    let dataset = fleet.dataset();
+    for query in ["body.s1_f1:*", "message:done"] {
+        check_pages(&dataset, query, 10);
+    }
+    assert!(dataset.snapshot.batches()[0].field_columns().is_none());
+}
+
+#[test]
+fn a_query_for_one_service_of_uniform_logs_tests_only_its_records() {
+    let settings = PartSettings { group_records: 200, ..PartSettings::SEALED };
+    let disk = Arc::new(FaultyDisk::new(1));
+    let store = RecordStore::open_with(Signal::Logs, disk, "/logs".as_ref(), settings).unwrap();
+    let mut fleet = Fleet::new(5, Syntax::Json);
+    let mut records = Vec::new();
+    for number in 0..1_000 {
+        let body = text(&format!(r#"{{"msg":"done","n":{}}}"#, number % 7));
+        records.push(Record { body, ..fleet.record(1 << 20 | number) });
+    }
+    store.append(vec![new_logs(1, &records, None)]);
+    store.seal_all().unwrap();
+    let dataset = Dataset { snapshot: store.snapshot(TENANT), records };
+    for query in ["service=s3", "pod=s3-1", "service in (s3, s20)"] {
+        let result = search(&dataset.snapshot, &search_request(parse(query)), &unlimited_guard()).unwrap();
+        assert!(result.matched > 0 && result.scanned == result.matched, "{query}: {}", result.scanned);
+        check_pages(&dataset, &format!("{query} body.n>2"), 7);
+    }
+}
+
+#[test]
+fn a_search_for_a_word_finds_it_in_the_few_long_lines() {
+    let mut fleet = Fleet::new(6, Syntax::Json);
+    for number in 0..1_200 {
+        let mut record = fleet.record(1 << 20 | number);
+        if number % 37 == 0 {
+            let frames = r"\n\tat shop.Basket.add".repeat(60 + usize::try_from(number).unwrap() % 9);
+            record.body = text(&format!(r#"{{"msg":"done","stack":"Timeout{}{frames}"}}"#, number % 2));
+        }
+        fleet.records.push(record);
+    }
+    fleet.store.append(vec![new_logs(1, &fleet.records, None)]);
+    fleet.store.seal_all().unwrap();
+    for query in ["basket", "done", "timeout1", "service=s3 basket", r#""at shop""#, "NOT basket done"] {
+        check_pages(&fleet.dataset(), query, 60);
+    }
 }

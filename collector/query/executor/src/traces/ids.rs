@@ -187,9 +187,14 @@ impl Accumulator for Slowest {
         let columns = matches.columns();
         let Some(spans) = columns.spans() else { return Ok(()) };
         let durations = spans.durations()?;
+        guard.spend(matches.count())?;
+        let start = matches.slice.rows().start;
+        // Few row groups of a long range have a span that is long enough, and only their ids are read.
+        if matches.mask.retain(|row| durations[start + row] >= self.floor).is_empty() {
+            return Ok(());
+        }
         let times = columns.times()?;
         let trace_ids = columns.trace_ids()?;
-        guard.spend(matches.count())?;
         for row in matches.rows() {
             if durations[row] < self.floor {
                 continue;

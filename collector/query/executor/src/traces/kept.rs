@@ -3,6 +3,7 @@
 //! Roots are kept first, then failed spans, then the longest. A parent usually lasts longer than its children, so what is
 //! kept is mostly still a tree. Copies of a span take one place. Of log records the newest are kept.
 
+use super::AROUND;
 use crate::scan::{Accumulator, FoundRecord, HeldMemory, Matches};
 use basics::Timestamp;
 use filter::{QueryGuard, Stop};
@@ -36,15 +37,23 @@ pub(super) struct BestRecords {
     limit: usize,
     found: BTreeMap<Candidate, FoundRecord>,
     has_left_out: bool,
+    has_root: bool,
+    /// The time of the oldest record, whether it was kept or not.
+    oldest: Timestamp,
 }
 
 impl BestRecords {
     pub(super) fn new(limit: usize) -> BestRecords {
-        BestRecords { limit, found: BTreeMap::new(), has_left_out: false }
+        BestRecords { limit, found: BTreeMap::new(), has_left_out: false, has_root: false, oldest: Timestamp::MAX }
     }
 
     pub(super) fn has_left_out(&self) -> bool {
         self.has_left_out
+    }
+
+    /// The earliest time at which the trace may have further records; `None` as long as it has no root.
+    pub(super) fn earliest(&self) -> Option<Timestamp> {
+        self.has_root.then(|| self.oldest.saturating_sub(AROUND))
     }
 
     /// Roots and errors come first, in case memory runs out. The rest is ordered by time, as it is stored.
@@ -70,6 +79,8 @@ impl Accumulator for BestRecords {
                 duration_nanos: spans.durations[row],
             });
             let found = positions.found(row);
+            self.has_root |= rank.is_some_and(|rank| rank.is_root);
+            self.oldest = self.oldest.min(found.position.time);
             let of_span =
                 spans.as_ref().and_then(|spans| Some(Identity::Span(SpanId::new(spans.ids[row])?, spans.kinds[row])));
             let candidate = (rank, found.position.time, of_span.unwrap_or(Identity::Position(found.position)));
@@ -90,8 +101,11 @@ impl Accumulator for BestRecords {
         Ok(())
     }
 
-    /// Only log records have one: a span of any age may be the root.
+    /// Spans have none before a root is found, since a span of any age may be the root.
     fn floor(&self) -> Option<RecordPosition> {
+        if let Some(earliest) = self.earliest() {
+            return Some(RecordPosition::last_at(Timestamp(earliest.0.saturating_sub(1))));
+        }
         let ((rank, ..), least) = self.found.first_key_value()?;
         (self.has_left_out && rank.is_none()).then_some(least.position)
     }

@@ -226,3 +226,70 @@ fn the_spans_that_a_result_is_related_to_may_be_outside_the_range() {
         assert_eq!(series[0].values, [Some(count as f64)], "{text}");
     }
 }
+
+const HOUR: i64 = 3_600_000_000_000;
+
+/// Thirty days with one part each, and the spans of the trace 1 at these hours. The first of them is its root, if it has one.
+fn month_with_trace(hours: &[i64], has_root: bool) -> Snapshot {
+    let mut requests: Vec<_> = (0..30).map(|day| vec![span("cron", "tick", (2, 1, 0), day * 24 * HOUR, 5)]).collect();
+    for (id, hour) in (1..).zip(hours) {
+        let parent = if id == 1 && has_root { 0 } else { 99 };
+        requests.push(vec![span("shop", "step", (1, id, parent), hour * HOUR, 5)]);
+    }
+    stored(&requests, true)
+}
+
+#[test]
+fn a_trace_is_whole_at_any_age_and_length() {
+    let cases: [(&[i64], bool); 5] = [
+        (&[690, 691], true),
+        (&[3, 4], true),
+        // A workflow that waits for weeks.
+        (&[3, 300, 690], true),
+        // Wrong clocks.
+        (&[690, 670, 650, 630], true),
+        (&[690, 300, 3], false),
+    ];
+    for (hours, has_root) in cases {
+        let snapshot = month_with_trace(hours, has_root);
+        let found = trace(&snapshot, TraceId::new([1; 16]).unwrap(), 10, &unlimited_guard()).unwrap();
+        assert_eq!(found.records.len(), hours.len(), "{hours:?}");
+    }
+}
+
+#[test]
+fn a_recent_trace_lists_only_the_newest_days() {
+    let snapshot = month_with_trace(&[690, 691], true);
+    let found = trace(&snapshot, TraceId::new([1; 16]).unwrap(), 10, &unlimited_guard()).unwrap();
+    assert!(found.work.groups <= 5, "{:?}", found.work);
+}
+
+#[test]
+fn older_spans_of_the_head_are_found_when_a_part_shows_that_the_trace_reaches_them() {
+    let store = RecordStore::open_with(
+        Signal::Spans,
+        Arc::new(FaultyDisk::new(1)),
+        "/data/spans".as_ref(),
+        PartSettings::SEALED,
+    )
+    .unwrap();
+    let step = |id, hour| span("shop", "step", (1, id, u8::from(id > 1)), hour * HOUR, 5);
+    let others = (0..10_000).map(|_| span("cron", "tick", (2, 1, 0), 72 * HOUR, 5));
+    let head: Vec<Record> = [step(1, 100), step(2, 70)].into_iter().chain(others).collect();
+    for (position, spans) in [(1, vec![step(3, 80)]), (2, head)] {
+        let batch = to_span_batch(&spans);
+        store.append(vec![NewRecords {
+            tenant: TENANT,
+            position,
+            received: Timestamp(0),
+            batch,
+            ordinals: None,
+            reservation: None,
+        }]);
+        if position == 1 {
+            store.seal_all().unwrap();
+        }
+    }
+    let found = trace(&store.snapshot(TENANT), TraceId::new([1; 16]).unwrap(), 10, &unlimited_guard()).unwrap();
+    assert_eq!(found.records.len(), 3);
+}

@@ -1,8 +1,9 @@
 //! Reads the names of one batch or part.
 //!
 //! Services, operations and the keys of attributes are complete: they come from narrow columns of every row group.
-//! Values are counted in a few row groups of a part, and the fields inside bodies and nested attributes in a few records
-//! of those. Of a database, only the newest records are read. All reading goes through the scan, which leaves out deleted records and reports damage.
+//! The skeletons of shredded lines name nearly all of their fields. Values are counted in a few row groups of a part, and
+//! the other fields inside bodies and nested attributes in a few records of those. Of a database, only the newest records
+//! are read. All reading goes through the scan, which leaves out deleted records and reports damage.
 //!
 //! Start at [`RecordSource::read`].
 
@@ -10,8 +11,8 @@ use super::catalog::{Source, SourceId};
 use super::field_tally::{FieldTallies, Sample};
 use super::{Name, NameKind};
 use crate::limits::{
-    NAME_BYTES_MAX, NAMES_EXTERNAL_PERIOD_NANOS, NAMES_EXTERNAL_RECORDS_MAX, NAMES_REMOTE_BYTES_MAX,
-    NAMES_REMOTE_PARTS_MAX, SAMPLED_GROUPS, SAMPLED_RECORDS_PER_SLICE, SOURCE_OPERATIONS_MAX,
+    LISTED_SKELETONS_MAX, NAME_BYTES_MAX, NAMES_EXTERNAL_PERIOD_NANOS, NAMES_EXTERNAL_RECORDS_MAX,
+    NAMES_REMOTE_BYTES_MAX, NAMES_REMOTE_PARTS_MAX, SAMPLED_GROUPS, SAMPLED_RECORDS_PER_SLICE, SOURCE_OPERATIONS_MAX,
 };
 use basics::{Reservation, TextHash};
 use engine::{AttributeColumn, Batch};
@@ -24,7 +25,7 @@ use model::{
 };
 use record_store::{LivePart, Snapshot};
 use std::cmp::Reverse;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::ops::Range;
 use std::sync::{Arc, Weak};
@@ -136,6 +137,8 @@ struct NameCounter {
     attributes: FieldTallies,
     /// All other fields, by the name that a query uses.
     others: FieldTallies,
+    /// The skeletons whose fields are in `others`.
+    skeletons: HashSet<Box<str>, TextHash>,
     record_fields: RecordFields,
 }
 
@@ -150,6 +153,7 @@ impl NameCounter {
             has_more_operations: false,
             attributes: FieldTallies::default(),
             others: FieldTallies::default(),
+            skeletons: HashSet::default(),
             record_fields: RecordFields::new()?,
         })
     }
@@ -239,6 +243,38 @@ impl NameCounter {
         Ok(())
     }
 
+    /// Notes the fields of shredded lines, without reading their values.
+    fn list_shredded_fields(
+        &mut self,
+        matches: &Matches<'_>,
+        held: &mut HeldMemory<'_>,
+        guard: &QueryGuard,
+    ) -> Result<(), Stop> {
+        let columns = matches.columns();
+        let Some(lines) = columns.read(|columns| columns.batch().shredded())? else { return Ok(()) };
+        let skeletons = columns.read(|_| lines.skeletons())?;
+        // Only the rows tell which skeletons still have a record that is not deleted.
+        let mut is_checked = vec![false; skeletons.texts().iter().len()];
+        for row in matches.rows().filter(|row| skeletons.is_valid(*row)) {
+            if std::mem::replace(&mut is_checked[skeletons.code(row)], true) {
+                continue;
+            }
+            let skeleton = skeletons.value(row);
+            guard.spend(skeleton.len())?;
+            if self.skeletons.len() == LISTED_SKELETONS_MAX || self.skeletons.contains(skeleton) {
+                continue;
+            }
+            held.take(ENTRY_BYTES + skeleton.len() as u64)?;
+            self.skeletons.insert(skeleton.into());
+            let Some(line) = columns.read(|_| lines.marked_line(skeleton, None))? else { continue };
+            for path in self.record_fields.line_paths(&line, guard)? {
+                let name = search_lang::field_name(&Field::BodyPath(path), self.signal);
+                self.others.add_key(&name, held)?;
+            }
+        }
+        Ok(())
+    }
+
     /// Notes the fields that have no column: the record's own, and the paths into its body and attributes.
     fn count_other_fields(
         &mut self,
@@ -305,7 +341,7 @@ impl Accumulator for NameCounter {
                 self.count_other_fields(&matches.columns().record(row)?, sample, held, guard)?;
             }
         }
-        Ok(())
+        self.list_shredded_fields(matches, held, guard)
     }
 
     fn wants_more(&mut self, _frontier: Option<RecordPosition>, _guard: &QueryGuard) -> Result<bool, Stop> {

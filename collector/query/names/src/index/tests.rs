@@ -122,6 +122,28 @@ fn a_service_or_key_that_one_record_of_a_part_has_is_found_wherever_it_is() {
 }
 
 #[test]
+fn a_field_that_one_line_of_a_part_has_is_found_wherever_it_is() {
+    let store = store_with_parts();
+    let records: Vec<Record> = (0..90)
+        .map(|number| {
+            let line = match number % 2 {
+                0 => format!(r#"{{"msg":"paid","order":{{"step{number}":{number}}}}}"#),
+                _ => format!("msg=paid took=3 step{number}=done"),
+            };
+            at(Timestamp(NOW.0 + number), Record { body: text(&line), ..log("shop", &[]) })
+        })
+        .collect();
+    store.append(vec![new_logs(1, &records, None)]);
+    seal(&store);
+    let result =
+        search(&mut new_names(), &[&store], &NamesRequest { limit: 500, ..request("step", &[NameKind::Field]) });
+    let found = shown(&result);
+    assert_eq!(found.len(), 90, "{found:?}");
+    assert!(found.contains(&"Field body.order.step44".to_owned()), "{found:?}");
+    assert!(found.contains(&"Field body.step45".to_owned()), "{found:?}");
+}
+
+#[test]
 fn repeated_and_frequent_values_are_names_and_ids_are_not() {
     let store = RecordStore::new(Signal::Logs);
     let record = |number: usize| {

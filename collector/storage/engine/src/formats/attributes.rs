@@ -136,6 +136,17 @@ impl<'a> RestColumn<'a> {
         entry_index(self.offsets[row])..entry_index(self.offsets[row + 1])
     }
 
+    /// The entries of consecutive records.
+    pub fn entries_of_rows(&self, rows: Range<usize>) -> Range<usize> {
+        entry_index(self.offsets[rows.start])..entry_index(self.offsets[rows.end])
+    }
+
+    /// True when a record has an entry.
+    #[inline]
+    pub fn has_entries(&self, row: usize) -> bool {
+        self.offsets[row] != self.offsets[row + 1]
+    }
+
     /// The key of an entry.
     pub fn key(&self, entry: usize) -> &'a str {
         self.keys.value(entry)

@@ -12,7 +12,7 @@ mod attributes;
 mod body_field;
 mod conform;
 mod field_location;
-mod head_fields;
+mod head_lines;
 mod marks;
 mod shared;
 mod shredded;
@@ -22,8 +22,9 @@ pub(crate) use conform::{
     ConformedAttributes, KeyCounts, RecordAttributes, conform, frequent, positions_in, renumbered,
 };
 pub use field_location::FieldColumn;
+pub(crate) use head_lines::HeadShredder;
 pub use marks::Mark;
-pub use shredded::ShreddedLines;
+pub use shredded::{ShreddedLines, UnshapedLines};
 
 use crate::formats::attributes::{
     AttributeEntries, AttributeLayout, EncodedColumns, Strings, TypedKey, downcast, encode,
@@ -37,7 +38,7 @@ use crate::formats::part::{
 use arrow_array::{Array, ArrayRef, Int64Array, RecordBatch, StringArray, UInt32Array, UInt64Array, new_null_array};
 use arrow_schema::{DataType, Field, FieldRef, Schema};
 use basics::Timestamp;
-use head_fields::HeadFields;
+use head_lines::HeadLines;
 use model::{CollectorId, RecordPosition, Stream, TimeRange, ValueKind};
 use shredded::Shreds;
 use std::ops::Range;
@@ -94,7 +95,7 @@ struct InMemory {
     /// The memory of the columns, without what they share.
     bytes: usize,
     /// `None` for a batch that is not in a head of logs.
-    fields: Option<Box<HeadFields>>,
+    lines: Option<Box<HeadLines>>,
 }
 
 impl InMemory {
@@ -103,7 +104,7 @@ impl InMemory {
         let records = RecordBatch::try_new(Arc::new(Schema::new(fields)), columns);
         let (_, columns, _) = records.expect("the caller's columns are those of its layout").into_parts();
         let bytes = columns.iter().map(|column| column.get_array_memory_size()).sum();
-        InMemory { number: OPENED.fetch_add(1, Ordering::Relaxed), columns, bytes, fields: None }
+        InMemory { number: OPENED.fetch_add(1, Ordering::Relaxed), columns, bytes, lines: None }
     }
 
     /// Frees the columns before `first_typed` that are empty or repeat the times.

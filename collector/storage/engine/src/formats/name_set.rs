@@ -32,6 +32,18 @@ impl NameSet {
         }
     }
 
+    /// Adds the names of another set, which may be any.
+    pub(crate) fn add_all(&mut self, other: &NameSet) {
+        if other.0.is_none() {
+            *self = NameSet::ANY;
+        }
+        self.add_listed(other);
+    }
+
+    pub(crate) fn memory_bytes(&self) -> u64 {
+        self.0.as_ref().map_or(0, |hashes| hashes.capacity() * size_of::<u32>()) as u64
+    }
+
     pub(crate) fn has_more_than(&self, count: usize) -> bool {
         self.0.as_ref().is_none_or(|hashes| hashes.len() > count)
     }

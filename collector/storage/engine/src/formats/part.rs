@@ -6,9 +6,8 @@
 //! Always true:
 //! - bytes from the disk are verified before they are used: each column chunk and each section of the index has its own
 //!   checksum, and the tail of each file has one in the manifest;
-//! - row groups are in time order, unless the part is clustered by service (`clustering`). Within a row group, records
-//!   whose messages hold ids come after the others, and each of the two sets is ordered by service and stream, which
-//!   compresses better;
+//! - row groups are in time order, unless the part is clustered by service (`clustering`). Within a row group, similar
+//!   records of one service are adjacent, which compresses better. No reader relies on that;
 //! - a row group is read column by column, and only the columns that are asked for;
 //! - our own decoders (`flat_column`, `list_column`) return what the Parquet library would. Anything they do not
 //!   recognise, including damage, is left to the library;
@@ -24,6 +23,7 @@ mod column_characters;
 mod column_values;
 mod error;
 mod flat_column;
+mod footer;
 mod gather;
 mod group;
 mod group_facts;

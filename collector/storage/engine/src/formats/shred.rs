@@ -1,8 +1,8 @@
 //! Shreds JSON and logfmt lines: their values go into typed columns, and the rest of a line is its skeleton.
 //!
 //! A frequent field has a *named* column. Rare fields use *shared* columns, and only a line's skeleton tells which field
-//! a value there belongs to. docs/formats/shredded-lines.md draws the columns. Only parts are shredded; the head keeps
-//! lines as text, with a [`FieldIndex`].
+//! a value there belongs to. docs/formats/shredded-lines.md draws the columns. The head keeps its lines as
+//! text, and is shredded besides when a query needs it.
 //!
 //! Always true:
 //! - a skeleton and its values give the line back byte for byte;
@@ -13,7 +13,6 @@
 //!
 //! Start at [`shred`].
 
-mod field_index;
 mod key;
 mod leaves;
 mod numbers;
@@ -22,8 +21,6 @@ mod sample;
 mod skeleton;
 mod write;
 
-pub use field_index::Scalar;
-pub(crate) use field_index::{FieldIndex, IndexedField};
 pub use key::{BodyKey, BodyKind, BodyName};
 pub(crate) use key::{SKELETON_COLUMN, Spelling};
 pub(crate) use leaves::{PathMatch, find_path, is_usable_path};
@@ -31,7 +28,7 @@ pub(crate) use numbers::{may_spell, put_double};
 pub(crate) use references::{ReferencedColumns, is_reference};
 pub(crate) use sample::LineSample;
 pub(crate) use skeleton::{Placeholder, Skeleton};
-pub(crate) use write::{Bodies, ShreddedColumns, shred};
+pub(crate) use write::{Bodies, ShreddedColumns, Shredder, shred, spread};
 
 #[cfg(test)]
 mod tests;

@@ -5,7 +5,7 @@
 
 mod merge;
 
-use crate::formats::batch::Batch;
+use crate::formats::batch::{Batch, HeadShredder};
 use crate::formats::layout::Layout;
 use basics::{Reservation, TenantId};
 use merge::{merge, merge_count};
@@ -60,6 +60,7 @@ struct TenantHead {
     /// The charge of each batch. Kept separately, because a merge moves charges while readers may still hold the merged
     /// batches; those are small and are freed with the reader.
     charges: Mutex<Vec<Charge>>,
+    shredder: Arc<HeadShredder>,
 }
 
 #[derive(Debug, Default)]
@@ -109,7 +110,11 @@ impl Head {
         let freed: Vec<Charge> = charges.drain(kept_count..).collect();
         self.counters.forget(&freed);
         let mut charge = Charge::settle(reservation, freed, batch.memory_bytes());
-        batch.allow_field_index(&self.layout, charge.reservation.as_mut().map(|held| held.split_off(0)));
+        batch.allow_shredding(
+            &self.layout,
+            &tenant.shredder,
+            charge.reservation.as_mut().map(|held| held.split_off(0)),
+        );
         self.counters.count(added, &charge);
         charges.push(charge);
         tenant.publish(kept_count, Arc::new(batch));

@@ -32,6 +32,9 @@ pub(super) fn log_query(query: Query) -> Result<LogQuery, ApiError> {
     }
 }
 
+const APPROXIMATE: &str =
+    "quantiles are approximate, within 1 %, because the values did not fit the memory for queries";
+
 /// The records of the caller, for one response.
 pub(super) struct Reader<'g> {
     pub(super) snapshot: Snapshot,
@@ -78,6 +81,9 @@ impl<'g> Reader<'g> {
         let response = executor::count_range(&self.snapshot, request, self.guard).map_err(refused)?;
         self.note_missing(request.windows.range().intersect(request.range));
         self.note(response.cut_short);
+        if response.is_approximate && !self.warnings.iter().any(|warning| warning == APPROXIMATE) {
+            self.warnings.push(APPROXIMATE.to_owned());
+        }
         Ok(response)
     }
 

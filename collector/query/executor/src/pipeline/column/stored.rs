@@ -7,7 +7,7 @@ use super::super::cell::CellRef;
 use super::super::view::MESSAGE;
 use super::{Column, covering_range, pick};
 use arrow_array::{Array, FixedSizeBinaryArray, StringArray};
-use engine::{AttributeColumn, Batch, BodyField, FieldColumn, KeyLocation, RestColumn, Scalar, ShreddedLines, Strings};
+use engine::{AttributeColumn, Batch, BodyField, FieldColumn, KeyLocation, RestColumn, ShreddedLines, Strings};
 use model::{Field, RecordField, Severity, Stream, Value, ValueKind};
 use record_store::RecordColumns;
 use std::borrow::Cow;
@@ -51,11 +51,11 @@ impl<'a> Column<'a> {
 }
 
 fn body_field<'a>(field: &BodyField<'a>, rows: &[usize]) -> Column<'a> {
-    let found = match field.batch().shredded() {
+    let found = match field.batch().field_columns() {
         Some(lines) => field.columns().iter().fold(Column::constant(MISSING, rows.len()), |found, column| {
             found.or(rows, |rows| field_column(lines, column, rows))
         }),
-        None => indexed_scalars(field, rows),
+        None => Column::constant(MISSING, rows.len()),
     };
     if field.json_columns().is_empty() && field.unparsed().is_none() {
         return found;
@@ -75,22 +75,6 @@ fn field_column<'a>(lines: ShreddedLines<'a>, stored: &FieldColumn, rows: &[usiz
         column.set_all(&with_value, typed(lines.values(stored.number), &pick(rows, &with_value)));
     }
     column
-}
-
-fn indexed_scalars<'a>(field: &BodyField<'a>, rows: &[usize]) -> Column<'a> {
-    let span = covering_range(rows);
-    let mut values = vec![MISSING];
-    let mut by_row = vec![0; span.len()];
-    for (row, scalar) in field.scalars(span.clone()) {
-        by_row[row - span.start] = values.len();
-        values.push(Some(match scalar {
-            Scalar::Str(text) => CellRef::Str(text),
-            Scalar::Bool(flag) => CellRef::Bool(flag),
-            Scalar::Int(number) => CellRef::Int(number),
-            Scalar::Double(number) => CellRef::Double(number),
-        }));
-    }
-    Column { values, indexes: rows.iter().map(|row| by_row[row - span.start]).collect() }
 }
 
 fn attribute<'a>(batch: &'a Batch, key: &'a str, rows: &[usize]) -> Column<'a> {

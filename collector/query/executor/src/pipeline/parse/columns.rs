@@ -7,15 +7,29 @@ use super::super::cell::{Cell, CellRef};
 use super::super::column::{Classes, Column, covering_range, pick, typed};
 use super::super::view::View;
 use super::{How, Parse};
+use crate::skeleton_cache::SkeletonCache;
 use engine::{BodyKind, ShreddedLines};
 use filter::{CompiledFilter, QueryGuard, RowBitmap, Slice, Stop};
 use model::limits::BODY_PATH_NAMES_MAX;
 use model::{Field, Filter, InterruptibleRegex, TextTarget, Value, ValueKind};
 use record_store::RecordColumns;
+use std::rc::Rc;
 use std::sync::Arc;
 
 /// Fields that were made. A value is missing where the pipe made none.
 type ParsedFields<'a> = Vec<(&'a Field, Column<'a>)>;
+
+/// Where the lines of one skeleton have each of the wanted fields.
+pub(super) type FieldSources = Rc<[FieldSource]>;
+
+/// Where a line has a field.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum FieldSource {
+    Missing,
+    Column(usize),
+    /// The line must be parsed.
+    Line,
+}
 
 impl Parse {
     /// Makes at least the `wanted` fields of these rows; `None` if they must be parsed one by one.
@@ -26,15 +40,14 @@ impl Parse {
         wanted: &'a [Field],
         guard: &QueryGuard,
     ) -> Result<Option<ParsedFields<'a>>, Stop> {
-        match (&self.how, columns.batch().shredded()) {
-            (How::Regex(regex, named), _) => self.by_regex(regex, named, columns, rows, guard).map(Some),
-            (How::Json | How::Logfmt, Some(lines))
-                if self.from == Field::Body && has_no_maps(columns, rows) && !wanted.iter().any(is_too_deep) =>
-            {
-                self.by_skeleton(lines, rows, wanted, guard).map(Some)
-            }
-            (How::Json | How::Logfmt, _) => Ok(None),
+        if let How::Regex(regex, named) = &self.how {
+            return self.by_regex(regex, named, columns, rows, guard).map(Some);
         }
+        if self.from != Field::Body || !has_no_maps(columns, rows) || wanted.iter().any(is_too_deep) {
+            return Ok(None);
+        }
+        guard.spend(columns.batch().shredding_work())?;
+        columns.batch().field_columns().map(|lines| self.by_skeleton(lines, rows, wanted, guard)).transpose()
     }
 
     fn by_skeleton<'a>(
@@ -48,37 +61,54 @@ impl Parse {
         let classes = Classes::from_codes(
             rows.iter().map(|row| if skeletons.is_valid(*row) { skeletons.code(*row) as u64 } else { u64::MAX }),
         );
-        let mut members = vec![Vec::new(); classes.firsts.len()];
-        for (row, class) in classes.numbers.iter().enumerate() {
-            members[*class].push(row);
+        let mut caches = self.skeletons.borrow_mut();
+        let index = caches.iter().position(|(fields, _)| fields == wanted).unwrap_or_else(|| {
+            caches.push((wanted.to_vec(), SkeletonCache::default()));
+            caches.len() - 1
+        });
+        let (_, cache) = &mut caches[index];
+        cache.begin(lines);
+        let mut by_class = Vec::with_capacity(classes.firsts.len());
+        for (_, first) in &classes.firsts {
+            let row = rows[*first];
+            let format = if skeletons.is_valid(row) { skeletons.value(row) } else { "" };
+            by_class.push(cache.get(format, guard, || self.find_sources(lines, format, wanted, guard))?);
         }
-        let mut made: ParsedFields<'a> =
-            wanted.iter().map(|field| (field, Column::constant(None, rows.len()))).collect();
-        for members in members.iter().filter(|members| skeletons.is_valid(rows[members[0]])) {
-            let Some(line) = lines.marked_line(skeletons.value(rows[members[0]]), None) else { continue };
-            let mut view = View::nothing();
+        let mut made = Vec::with_capacity(wanted.len());
+        for (number, field) in wanted.iter().enumerate() {
+            let sources = classes.numbers.iter().map(|class| by_class[*class][number]);
+            made.push((field, read_sources(lines, rows, sources)));
+        }
+        Ok(made)
+    }
+
+    /// Parses a skeleton with marks in place of its values.
+    fn find_sources(
+        &self,
+        lines: ShreddedLines<'_>,
+        format: &str,
+        wanted: &[Field],
+        guard: &QueryGuard,
+    ) -> Result<FieldSources, Stop> {
+        let mut view = View::nothing();
+        if let Some(line) = lines.marked_line(format, None) {
             view.make(Arc::new(Field::Body), Cell::Value(Value::Str(line.into())));
             self.run(&mut view, guard)?;
             view.made.remove(0);
-            // The line is stored as text, is of another syntax, or became too long with its marks.
-            if view.made.is_empty() {
-                continue;
-            }
-            for (field, column) in &mut made {
-                match view.made_value(field) {
-                    None => column.set_all(members, Column::constant(Some(CellRef::Missing), members.len())),
-                    Some(Cell::Value(Value::Str(text))) => {
-                        if let Some(mark) =
-                            lines.mark(text).filter(|mark| lines.keys()[mark.column].kind != BodyKind::Json)
-                        {
-                            column.set_all(members, typed(lines.values(mark.column), &pick(rows, members)));
-                        }
-                    }
-                    Some(_) => {}
-                }
-            }
         }
-        Ok(made)
+        // The line is stored as text, is of another syntax, or became too long with its marks.
+        if view.made.is_empty() {
+            return Ok(vec![FieldSource::Line; wanted.len()].into());
+        }
+        let sources = wanted.iter().map(|field| match view.made_value(field) {
+            None => FieldSource::Missing,
+            Some(Cell::Value(Value::Str(text))) => match lines.mark(text) {
+                Some(mark) if lines.keys()[mark.column].kind != BodyKind::Json => FieldSource::Column(mark.column),
+                _ => FieldSource::Line,
+            },
+            Some(_) => FieldSource::Line,
+        });
+        Ok(sources.collect())
     }
 
     fn by_regex<'a>(
@@ -157,6 +187,30 @@ impl Parse {
         let filter = Filter::Regex { target, regex: regex.plain().as_str().into() };
         CompiledFilter::for_worker(&filter, &self.verdicts).ok().map(Box::new)
     }
+}
+
+/// Reads one field of some rows, given the source of each.
+fn read_sources<'a>(
+    lines: ShreddedLines<'a>,
+    rows: &[usize],
+    sources: impl Iterator<Item = FieldSource>,
+) -> Column<'a> {
+    let mut members_by_source: Vec<(FieldSource, Vec<usize>)> = Vec::new();
+    for (index, source) in sources.enumerate() {
+        match members_by_source.iter_mut().find(|(known, _)| *known == source) {
+            Some((_, members)) => members.push(index),
+            None => members_by_source.push((source, vec![index])),
+        }
+    }
+    let mut column = Column::constant(None, rows.len());
+    for (source, members) in &members_by_source {
+        match source {
+            FieldSource::Missing => column.set_all(members, Column::constant(Some(CellRef::Missing), members.len())),
+            FieldSource::Column(number) => column.set_all(members, typed(lines.values(*number), &pick(rows, members))),
+            FieldSource::Line => {}
+        }
+    }
+    column
 }
 
 /// Whether an attribute's name has more parts than a body path may have.

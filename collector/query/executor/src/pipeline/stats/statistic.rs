@@ -1,8 +1,8 @@
 //! One figure over the numbers of one group. All but a sketch are exact; what is remembered for them is charged.
 
 use super::exact_sum::ExactSum;
-use super::quantile_sketch::QuantileSketch;
 use crate::limits::EXACT_NUMBERS_MAX;
+use crate::quantile_sketch::QuantileSketch;
 use crate::scan::HeldMemory;
 use filter::{Number, Stop};
 use std::cmp::Ordering;

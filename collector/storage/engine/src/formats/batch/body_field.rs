@@ -1,20 +1,19 @@
 //! Finds where the records of a batch have a field of their bodies, or their message.
 //!
-//! Skeletons tell that for all of their lines at once, and a batch of the head has an index.
+//! Skeletons tell that for all of their lines at once.
 
 use super::Batch;
 use super::field_location::{FieldColumn, FieldLocation};
 use super::shredded::{Renderer, ShreddedLines};
 use crate::formats::attributes::AttributeColumn;
-use crate::formats::shred::{BodyKind, IndexedField, Scalar, is_usable_path};
-use arrow_buffer::{BooleanBuffer, BooleanBufferBuilder};
+use crate::formats::shred::BodyKind;
+use arrow_buffer::BooleanBuffer;
 use model::{LineSyntax, Value, ValueKind, message_in_body};
 use std::cell::RefCell;
-use std::ops::Range;
 use std::sync::Arc;
 
 /// Where the values of `body.PATH` are. A record has its value in one of these places at most:
-/// [`BodyField::columns`], [`BodyField::json_columns`], [`BodyField::scalars`] or [`BodyField::unparsed`].
+/// [`BodyField::columns`], [`BodyField::json_columns`] or [`BodyField::unparsed`].
 #[derive(Debug)]
 pub struct BodyField<'a> {
     batch: &'a Batch,
@@ -26,7 +25,6 @@ pub struct BodyField<'a> {
 enum FieldStorage<'a> {
     /// Every line must be parsed.
     Text,
-    Indexed(IndexedField<'a>),
     Shredded(ShreddedLines<'a>, Arc<FieldLocation>),
 }
 
@@ -44,19 +42,17 @@ pub enum BodySource<'t> {
 impl Batch {
     /// The bytes that [`Batch::body_field`] has yet to search. A query reports them to its guard first.
     pub fn body_field_work(&self, path: &str) -> usize {
-        self.shredded().map_or_else(|| self.unindexed_bytes(), |lines| lines.locating_work(path))
+        match self.shredding_work() {
+            0 => self.field_columns().map_or(0, |lines| lines.locating_work(path)),
+            work => work,
+        }
     }
 
     /// Locates a field of the bodies. Its values are not read yet.
     pub fn body_field(&self, path: &str) -> BodyField<'_> {
-        let storage = if let Some(lines) = self.shredded() {
-            FieldStorage::Shredded(lines, lines.locate(path))
-        } else if is_usable_path(path)
-            && let Some(index) = self.field_index()
-        {
-            FieldStorage::Indexed(index.field(path))
-        } else {
-            FieldStorage::Text
+        let storage = match self.field_columns() {
+            Some(lines) => FieldStorage::Shredded(lines, lines.locate(path)),
+            None => FieldStorage::Text,
         };
         BodyField { batch: self, storage, renderer: RefCell::default() }
     }
@@ -68,7 +64,7 @@ impl<'a> BodyField<'a> {
         self.batch
     }
 
-    /// Its columns of strings, numbers and bools among those of [`Batch::shredded`].
+    /// Its columns of strings, numbers and bools among those of [`Batch::field_columns`].
     pub fn columns(&self) -> &[FieldColumn] {
         if let FieldStorage::Shredded(_, location) = &self.storage { &location.scalars } else { &[] }
     }
@@ -78,29 +74,12 @@ impl<'a> BodyField<'a> {
         if let FieldStorage::Shredded(_, location) = &self.storage { &location.json } else { &[] }
     }
 
-    /// The strings, numbers and bools that the index of a batch of the head has for these rows, by ascending row.
-    #[inline]
-    pub fn scalars(&self, rows: Range<usize>) -> impl Iterator<Item = (usize, Scalar<'a>)> {
-        let scalars = if let FieldStorage::Indexed(field) = &self.storage { Some(field.scalars(rows)) } else { None };
-        scalars.into_iter().flatten()
-    }
-
     /// The records that may have a value in none of the other places; `None` if there are none.
     pub fn unparsed(&self) -> Option<BooleanBuffer> {
         let records = self.batch.len();
         match &self.storage {
             FieldStorage::Text => Some(BooleanBuffer::new_set(records)),
             FieldStorage::Shredded(_, location) => location.unparsed.clone(),
-            FieldStorage::Indexed(field) => {
-                let mut others = field.others(0..records).peekable();
-                others.peek()?;
-                let mut rows = BooleanBufferBuilder::new(records);
-                rows.append_n(records, false);
-                for row in others {
-                    rows.set_bit(row, true);
-                }
-                Some(rows.finish())
-            }
         }
     }
 
@@ -108,7 +87,6 @@ impl<'a> BodyField<'a> {
     pub fn needs_parsing(&self, row: usize) -> bool {
         match &self.storage {
             FieldStorage::Text => true,
-            FieldStorage::Indexed(field) => field.others(row..row + 1).next().is_some(),
             FieldStorage::Shredded(_, location) => {
                 location.unparsed.as_ref().is_some_and(|rows| rows.value(row)) || self.json(row).is_some()
             }
@@ -119,7 +97,6 @@ impl<'a> BodyField<'a> {
     pub fn scalar(&self, row: usize) -> Option<Value> {
         match &self.storage {
             FieldStorage::Text => None,
-            FieldStorage::Indexed(field) => field.scalars(row..row + 1).next().map(|(_, scalar)| scalar.into()),
             FieldStorage::Shredded(lines, location) => Some(column_with(*lines, &location.scalars, row)?.value(row)),
         }
     }
@@ -135,7 +112,7 @@ impl<'a> BodyField<'a> {
         for column in location.scalars.iter().chain(&location.json) {
             lines.values(column.number);
         }
-        if location.unparsed.is_some() {
+        if location.unparsed.is_some() && self.batch.shredded().is_some() {
             for column in (0..lines.keys().len()).filter(|column| location.related >> column & 1 == 1) {
                 lines.written(column);
             }
@@ -149,7 +126,7 @@ impl<'a> BodyField<'a> {
             return read(BodySource::Json(json));
         }
         let FieldStorage::Shredded(lines, location) = &self.storage else { return read(BodySource::Body) };
-        if !lines.is_shredded(row) {
+        if self.batch.shredded().is_none() || !lines.is_shredded(row) {
             return read(BodySource::Body);
         }
         let mut renderer = self.renderer.borrow_mut();
@@ -163,7 +140,6 @@ impl<'a> BodyField<'a> {
     fn json(&self, row: usize) -> Option<&'a str> {
         match &self.storage {
             FieldStorage::Text => None,
-            FieldStorage::Indexed(field) => field.json(row),
             FieldStorage::Shredded(lines, location) => {
                 let AttributeColumn::Str(texts) = column_with(*lines, &location.json, row)? else { return None };
                 Some(texts.value(row))

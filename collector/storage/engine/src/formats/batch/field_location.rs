@@ -1,12 +1,13 @@
-//! Finds the columns in which the shredded lines of a row group have a field.
+//! Finds the columns in which the shredded lines of a batch have a field.
 //!
 //! The index often shows that the field's named columns have all of its values. Otherwise each skeleton tells where its
 //! lines have the field.
 //!
 //! Start at [`ShreddedLines::locate`].
 
-use super::shredded::ShreddedLines;
-use crate::formats::shred::{BodyKind, PathMatch, Skeleton, find_path};
+use super::shredded::{LineSource, ShreddedLines};
+use crate::formats::shred::{BodyKind, PathMatch, Skeleton, find_path, is_usable_path};
+use crate::limits::HEAD_LOCATIONS_MAX;
 use arrow_buffer::{BooleanBuffer, BooleanBufferBuilder};
 use memchr::{memchr, memchr_iter, memmem};
 use std::sync::Arc;
@@ -50,15 +51,19 @@ impl ShreddedLines<'_> {
     pub(super) fn locate(self, path: &str) -> Arc<FieldLocation> {
         self.known_location(path).unwrap_or_else(|| {
             let location = Arc::new(self.find_location(path));
-            // This cache needs no limit: a batch belongs to one query, whose length bounds the number of paths.
-            self.shreds.locations.lock().push((path.into(), location.clone()));
+            let mut known = self.shreds.locations.lock();
+            // A row group needs no limit: it belongs to one query, whose length bounds the number of paths.
+            if matches!(self.source, LineSource::Head(_)) && known.len() >= HEAD_LOCATIONS_MAX {
+                known.remove(0);
+            }
+            known.push((path.into(), location.clone()));
             location
         })
     }
 
     /// The bytes of skeletons that [`ShreddedLines::locate`] has yet to search.
     pub(super) fn locating_work(self, path: &str) -> usize {
-        if self.known_location(path).is_some() || self.group().has_only_named_values(path) {
+        if self.known_location(path).is_some() || self.has_only_named_values(path) {
             return 0;
         }
         self.skeletons().texts().value_data().len()
@@ -68,11 +73,28 @@ impl ShreddedLines<'_> {
         self.shreds.locations.lock().iter().find(|(known, _)| **known == *path).map(|(_, location)| location.clone())
     }
 
+    /// True when the named columns of a path have all of its values.
+    fn has_only_named_values(self, path: &str) -> bool {
+        match self.source {
+            LineSource::Stored(stored) => stored.group.has_only_named_values(path),
+            LineSource::Head(other_paths) => is_usable_path(path) && !other_paths.may_have(path),
+        }
+    }
+
+    /// False when the path leads into no list.
+    fn may_have_list_above(self, path: &str) -> bool {
+        match self.source {
+            LineSource::Stored(stored) => stored.group.may_have_list_above(path),
+            LineSource::Head(other_paths) => !is_usable_path(path) || other_paths.may_have_container_of(path),
+        }
+    }
+
     fn find_location(self, path: &str) -> FieldLocation {
         let mut location = FieldLocation::default();
+        let named = (0..self.keys().len()).filter(|column| self.keys()[*column].path() == Some(path));
         let mut columns: Vec<_> =
-            self.group().named_columns(path).map(|number| FieldColumn { number, rows: None }).collect();
-        if !self.group().has_only_named_values(path) {
+            named.filter(|column| self.has_values(*column)).map(|number| FieldColumn { number, rows: None }).collect();
+        if !self.has_only_named_values(path) {
             let (by_row, distinct) = self.search_skeletons(path);
             for found in distinct.into_iter().filter(|found| memchr(*found, &by_row).is_some()) {
                 let rows = equal_bytes(&by_row, found);
@@ -94,7 +116,7 @@ impl ShreddedLines<'_> {
         // A skeleton with the field has all names of the path in its keys, unless escapes or doubled braces hide them.
         // If the path may lead into a list, only the first name is certain.
         let mut names = path.split(['.', '{', '}']);
-        let name = if self.group().may_have_list_above(path) { names.next() } else { names.next_back() };
+        let name = if self.may_have_list_above(path) { names.next() } else { names.next_back() };
         let name = memmem::Finder::new(name.unwrap_or_default());
         let mut skeleton = Skeleton::default();
         let mut distinct = vec![IN_TEXT];

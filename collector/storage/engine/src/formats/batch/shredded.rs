@@ -1,6 +1,6 @@
-//! Reads the shredded lines of a row group: their columns, and the lines themselves.
+//! Reads the shredded lines of a row group or of a batch of the head: their columns, and the lines themselves.
 //!
-//! Like all columns of a batch, these are loaded on first use, and one that cannot be read looks empty and is reported by
+//! Like all columns of a row group, these are loaded on first use, and one that cannot be read looks empty and is reported by
 //! [`Batch::damage`].
 //!
 //! Start at [`ShreddedLines`].
@@ -9,43 +9,78 @@ use super::field_location::FieldLocation;
 use super::{Batch, Columns, LoadedColumns};
 use crate::formats::attributes::{AttributeColumn, Strings, downcast};
 use crate::formats::layout::COMMON_COLUMNS;
+use crate::formats::name_set::NameSet;
 use crate::formats::part::{MESSAGE_PAGE_RECORDS, StoredGroup};
 use crate::formats::shred::{
-    BodyKey, BodyKind, Placeholder, ReferencedColumns, Skeleton, Spelling, is_reference, may_spell, put_double,
+    BodyKey, BodyKind, Placeholder, ReferencedColumns, ShreddedColumns, Skeleton, Spelling, is_reference, may_spell,
+    put_double, spread,
 };
+use crate::limits::HEAD_LOCATIONS_MAX;
 use arrow_array::builder::StringBuilder;
 use arrow_array::cast::AsArray;
-use arrow_array::{Array, ArrayRef, DictionaryArray, StringArray, new_null_array};
+use arrow_array::{Array, ArrayRef, StringArray, new_null_array};
 use arrow_buffer::{BooleanBuffer, NullBuffer, OffsetBuffer};
 use arrow_schema::DataType;
 use model::json;
 use parking_lot::Mutex;
 use std::sync::{Arc, OnceLock};
 
-/// What was loaded of a row group's shredded lines.
+/// What was loaded of a batch's shredded lines.
 #[derive(Debug)]
 pub(super) struct Shreds {
     /// The batch's column of bodies.
     pub(super) body: usize,
+    keys: Arc<[BodyKey]>,
     skeletons: OnceLock<ArrayRef>,
     /// The bodies as stored, which are empty for shredded lines.
     kept: OnceLock<ArrayRef>,
     /// By key: the values as the lines have them, and with their escapes resolved.
     columns: Box<[(OnceLock<ArrayRef>, OnceLock<ArrayRef>)]>,
     pages: Box<[OnceLock<StringArray>]>,
+    unshaped: OnceLock<Option<UnshapedLines>>,
     pub(super) locations: Mutex<Vec<(Box<str>, Arc<FieldLocation>)>>,
     /// This and the following are results of `body_field.rs`.
     pub(super) messages: OnceLock<Vec<(usize, BooleanBuffer)>>,
     pub(super) has_empty_body: OnceLock<bool>,
 }
 
-/// The lines of a row group whose part has skeletons.
+/// The lines of a row group whose part has skeletons, or of a shredded batch of the head.
 #[derive(Debug, Clone, Copy)]
 pub struct ShreddedLines<'a> {
     pub(super) batch: &'a Batch,
-    stored: &'a LoadedColumns,
+    pub(super) source: LineSource<'a>,
     pub(super) shreds: &'a Shreds,
 }
+
+/// The lines of a row group that have no shape, mostly because they are long.
+#[derive(Debug)]
+pub struct UnshapedLines {
+    /// Ascending.
+    rows: Arc<[usize]>,
+    texts: StringArray,
+}
+
+impl UnshapedLines {
+    /// The body of a record without a shape; `None` for other records.
+    pub fn line(&self, row: usize) -> Option<&str> {
+        self.rows.binary_search(&row).ok().map(|index| self.texts.value(index))
+    }
+}
+
+/// Lines without a shape are read on their own if at most one in this many lacks one.
+const LINES_PER_UNSHAPED_MIN: usize = 16;
+
+/// Where shredded lines come from.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum LineSource<'a> {
+    Stored(&'a LoadedColumns),
+    /// All columns with values are loaded, and the batch has its lines too. The set has the paths that have a value
+    /// outside of their named columns.
+    Head(&'a NameSet),
+}
+
+/// The memory of a column of the head, and of a remembered location, besides their values.
+const OVERHEAD_BYTES: usize = 192;
 
 impl Shreds {
     /// `None` for a part without skeletons.
@@ -54,20 +89,46 @@ impl Shreds {
         if group.body_keys().is_empty() {
             return None;
         }
-        Some(Shreds {
-            body: COMMON_COLUMNS + message.text,
+        Some(Shreds::new(group.shared_body_keys(), message.text, group.records().div_ceil(MESSAGE_PAGE_RECORDS)))
+    }
+
+    /// For a batch of the head, with the most memory that they will hold.
+    pub(super) fn from_columns(keys: Arc<[BodyKey]>, text_column: usize, shredded: ShreddedColumns) -> (Shreds, u64) {
+        let mut shreds = Shreds::new(keys, text_column, 0);
+        let location_bytes = OVERHEAD_BYTES + shredded.skeletons.len().div_ceil(8);
+        let mut bytes = size_of_val(&*shreds.columns) + HEAD_LOCATIONS_MAX * location_bytes;
+        bytes += shredded.skeletons.get_array_memory_size();
+        shreds.skeletons = shredded.skeletons.into();
+        for (number, (values, present)) in shredded.columns.iter().enumerate() {
+            if values.is_empty() {
+                continue;
+            }
+            let column = spread(values, present);
+            // Strings with escapes are copied when they are first read.
+            let copies = if shredded.spellings[number] == Spelling::Escaped as u8 { 2 } else { 1 };
+            bytes += copies * (OVERHEAD_BYTES + column.get_array_memory_size());
+            shreds.columns[number].0 = column.into();
+        }
+        (shreds, bytes as u64)
+    }
+
+    fn new(keys: Arc<[BodyKey]>, text_column: usize, page_count: usize) -> Shreds {
+        Shreds {
+            body: COMMON_COLUMNS + text_column,
             skeletons: OnceLock::new(),
             kept: OnceLock::new(),
-            columns: group.body_keys().iter().map(|_| Default::default()).collect(),
-            pages: vec![OnceLock::new(); group.records().div_ceil(MESSAGE_PAGE_RECORDS)].into(),
+            columns: keys.iter().map(|_| Default::default()).collect(),
+            keys,
+            pages: vec![OnceLock::new(); page_count].into(),
+            unshaped: OnceLock::new(),
             locations: Mutex::default(),
             messages: OnceLock::new(),
             has_empty_body: OnceLock::new(),
-        })
+        }
     }
 
     pub(super) fn has_rendered(&self) -> bool {
-        self.pages.iter().any(|page| page.get().is_some())
+        self.pages.iter().any(|page| page.get().is_some()) || self.unshaped.get().is_some_and(Option::is_some)
     }
 
     /// An upper bound: a column without escapes counts twice.
@@ -75,32 +136,49 @@ impl Shreds {
         let columns =
             self.columns.iter().flat_map(|(written, plain)| [written, plain]).chain([&self.skeletons, &self.kept]);
         let pages = self.pages.iter().filter_map(OnceLock::get).map(Array::get_array_memory_size);
-        columns.filter_map(OnceLock::get).map(Array::get_array_memory_size).chain(pages).sum()
+        let unshaped = self.unshaped.get().into_iter().flatten().map(|lines| lines.texts.get_array_memory_size());
+        columns.filter_map(OnceLock::get).map(Array::get_array_memory_size).chain(pages).chain(unshaped).sum()
     }
 }
 
 impl Batch {
-    /// Its shredded lines; `None` for a batch of the head, and in a part without skeletons.
+    /// Its lines, if it stores them shredded; `None` for a batch of the head, and in a part without skeletons.
     #[inline]
     pub fn shredded(&self) -> Option<ShreddedLines<'_>> {
         let Columns::Stored(stored) = &self.columns else { return None };
-        Some(ShreddedLines { batch: self, stored, shreds: stored.shreds.as_ref()? })
+        Some(ShreddedLines { batch: self, source: LineSource::Stored(stored), shreds: stored.shreds.as_ref()? })
     }
 }
 
 impl<'a> ShreddedLines<'a> {
-    pub(super) fn group(self) -> &'a StoredGroup {
-        &self.stored.group
+    pub(super) fn from_head(batch: &'a Batch, shreds: &'a Shreds, other_paths: &'a NameSet) -> ShreddedLines<'a> {
+        ShreddedLines { batch, source: LineSource::Head(other_paths), shreds }
+    }
+
+    /// `None` in the head.
+    fn stored(self) -> Option<&'a LoadedColumns> {
+        match self.source {
+            LineSource::Stored(stored) => Some(stored),
+            LineSource::Head(_) => None,
+        }
     }
 
     /// The key of each column, by number.
     pub fn keys(self) -> &'a [BodyKey] {
-        self.stored.group.body_keys()
+        &self.shreds.keys
     }
 
-    /// False when no record of the row group has a value in a column. Reads nothing.
+    /// Like [`ShreddedLines::keys`]. All row groups of a part share one list, and so do most batches of a head.
+    pub fn shared_keys(self) -> &'a Arc<[BodyKey]> {
+        &self.shreds.keys
+    }
+
+    /// False when no record has a value in a column. Reads nothing.
     pub fn has_values(self, column: usize) -> bool {
-        self.stored.group.body_value_count(column) > 0
+        match self.source {
+            LineSource::Stored(stored) => stored.group.body_value_count(column) > 0,
+            LineSource::Head(_) => self.shreds.columns[column].0.get().is_some(),
+        }
     }
 
     /// The values of a column. Those of [`BodyKind::Json`] are strings that hold JSON.
@@ -113,7 +191,10 @@ impl<'a> ShreddedLines<'a> {
         let unescaped = self.shreds.columns[column].1.get_or_init(|| match strings {
             Strings::Each(texts) => unescaped(texts),
             Strings::Distinct { values, .. } if !has_backslash(values) => self.written_array(column).clone(),
-            Strings::Distinct { numbers, values } => Arc::new(DictionaryArray::new(numbers.clone(), unescaped(values))),
+            // Unlike a new array, this does not check the codes again.
+            Strings::Distinct { values, .. } => {
+                self.written_array(column).as_any_dictionary().with_values(unescaped(values))
+            }
         });
         AttributeColumn::Str(Strings::from_column(unescaped))
     }
@@ -121,7 +202,7 @@ impl<'a> ShreddedLines<'a> {
     /// False when no string of a column has all of these words. They must be words that no shape holds. Reads only the
     /// index.
     pub fn may_hold_words(self, column: usize, keys: &[u64]) -> bool {
-        let group = &self.stored.group;
+        let Some(LoadedColumns { group, .. }) = self.stored() else { return true };
         keys.is_empty()
             || group.has_other_messages()
             || group.spelling(column) == Spelling::Escaped
@@ -130,7 +211,7 @@ impl<'a> ShreddedLines<'a> {
 
     /// Like [`crate::StringColumn::equal_to`], for a column of strings.
     pub fn equal_to(self, column: usize, texts: &[Box<str>]) -> Option<BooleanBuffer> {
-        let group = &self.stored.group;
+        let group = &self.stored()?.group;
         let is_possible = self.shreds.columns[column].0.get().is_none() && group.spelling(column) == Spelling::Literal;
         is_possible.then(|| group.equal_in(group.body_root(column), texts))?
     }
@@ -167,9 +248,28 @@ impl<'a> ShreddedLines<'a> {
         })
     }
 
+    /// The lines without a shape, if they are few. The index decides a search for all others, so only the pages of these
+    /// are unpacked. `None` also after an error, which reading the columns will report.
+    pub fn unshaped(self) -> Option<&'a UnshapedLines> {
+        self.shreds.unshaped.get_or_init(|| self.read_unshaped()).as_ref()
+    }
+
+    fn read_unshaped(self) -> Option<UnshapedLines> {
+        let group = &self.stored()?.group;
+        let shaped = self.batch.shapes()?.nulls()?;
+        if shaped.null_count() * LINES_PER_UNSHAPED_MIN > shaped.len() {
+            return None;
+        }
+        let rows: Arc<[usize]> = (!shaped.inner()).set_indices().collect();
+        let in_group: Vec<usize> = rows.iter().map(|row| group.picked_rows().map_or(*row, |all| all[*row])).collect();
+        let picked = group.clone().open_only(in_group);
+        let texts = picked.shredded()?.render(0..rows.len());
+        picked.damage().is_none().then_some(UnshapedLines { rows, texts })
+    }
+
     /// The body of one record. If it is shredded, its whole page is rendered and cached.
     pub fn line(self, row: usize) -> &'a str {
-        if self.is_shredded(row) {
+        if self.stored().is_some() && self.is_shredded(row) {
             self.page(row / MESSAGE_PAGE_RECORDS).value(row % MESSAGE_PAGE_RECORDS)
         } else {
             self.kept(row)
@@ -203,7 +303,7 @@ impl<'a> ShreddedLines<'a> {
     /// The format string of each record: null without fields, and empty for a line that is stored as text.
     pub fn skeletons(self) -> Strings<'a> {
         Strings::from_column(
-            self.shreds.skeletons.get_or_init(|| self.load(self.stored.group.skeleton_root(), &DataType::Utf8)),
+            self.shreds.skeletons.get_or_init(|| self.load(StoredGroup::skeleton_root, &DataType::Utf8)),
         )
     }
 
@@ -238,15 +338,15 @@ impl<'a> ShreddedLines<'a> {
     pub(super) fn page(self, number: usize) -> &'a StringArray {
         let start = number * MESSAGE_PAGE_RECORDS;
         let rows = start..self.batch.len().min(start + MESSAGE_PAGE_RECORDS);
-        self.shreds.pages[number].get_or_init(|| match self.stored.columns[self.shreds.body].get() {
-            Some(all) => all.as_string().slice(start, rows.len()),
+        self.shreds.pages[number].get_or_init(|| match self.loaded_bodies() {
+            Some(all) => all.slice(start, rows.len()),
             None => self.render(rows),
         })
     }
 
     /// All bodies. Columns that are loaded only for this are released afterwards, since a merge holds many row groups.
     pub(super) fn render_all(self) -> StringArray {
-        let mut shreds = Shreds::from_group(&self.stored.group).expect("it has skeletons");
+        let mut shreds = Shreds::new(self.shreds.keys.clone(), self.shreds.body - COMMON_COLUMNS, 0);
         shreds.skeletons = self.shreds.skeletons.clone();
         shreds.columns = self.shreds.columns.clone();
         let lines = ShreddedLines { shreds: &shreds, ..self };
@@ -257,11 +357,11 @@ impl<'a> ShreddedLines<'a> {
 
     /// The body of a record that is not shredded.
     pub(super) fn kept(self, row: usize) -> &'a str {
-        if let Some(all) = self.stored.columns[self.shreds.body].get() {
-            return all.as_string::<i32>().value(row);
+        if let Some(all) = self.loaded_bodies() {
+            return all.value(row);
         }
         // Reading the whole column reports an error.
-        if let Some(pages) = &self.stored.text_pages
+        if let Some(pages) = self.stored().and_then(|stored| stored.text_pages.as_ref())
             && self.shreds.kept.get().is_none()
             && let Ok(Some((texts, first))) = pages.page_for(&(row..row + 1))
         {
@@ -270,8 +370,16 @@ impl<'a> ShreddedLines<'a> {
         self.all_kept().value(row)
     }
 
+    /// All bodies, if the batch has them in memory.
+    fn loaded_bodies(self) -> Option<&'a StringArray> {
+        self.batch.has_read(self.shreds.body).then(|| self.batch.column(self.shreds.body).as_string())
+    }
+
     pub(super) fn all_kept(self) -> Strings<'a> {
-        let root = self.stored.group.file_layout().for_batch_column(self.shreds.body);
+        if self.stored().is_none() {
+            return Strings::from_column(self.batch.column(self.shreds.body));
+        }
+        let root = |group: &StoredGroup| group.file_layout().for_batch_column(self.shreds.body);
         Strings::from_column(self.shreds.kept.get_or_init(|| self.load(root, &DataType::Utf8)))
     }
 
@@ -289,7 +397,7 @@ impl<'a> ShreddedLines<'a> {
     fn written_array(self, column: usize) -> &'a ArrayRef {
         self.shreds.columns[column].0.get_or_init(|| {
             let kind = self.keys()[column].kind;
-            let stored = self.load(self.stored.group.body_root(column), &kind.data_type());
+            let stored = self.load(|group| group.body_root(column), &kind.data_type());
             (kind == BodyKind::Str).then(|| self.expanded(Strings::from_column(&stored))).flatten().unwrap_or(stored)
         })
     }
@@ -300,7 +408,7 @@ impl<'a> ShreddedLines<'a> {
             return None;
         }
         let batch = self.batch;
-        let layout = self.stored.group.layout();
+        let layout = self.stored()?.group.layout();
         let times = || batch.times();
         let ids = |width| layout.ids(width, |column| batch.own_column(column));
         let mut referenced = ReferencedColumns::new(&times, &ids);
@@ -334,15 +442,18 @@ impl<'a> ShreddedLines<'a> {
         StringArray::new(OffsetBuffer::new(ends.into()), bytes.into(), nulls)
     }
 
-    fn load(self, root: usize, data_type: &DataType) -> ArrayRef {
-        self.stored.group.read_as(root, data_type).unwrap_or_else(|error| {
-            self.stored.note(error);
+    /// Reads a column of the file. The head lacks only columns without values.
+    fn load(self, root: impl FnOnce(&StoredGroup) -> usize, data_type: &DataType) -> ArrayRef {
+        let Some(stored) = self.stored() else { return new_null_array(data_type, self.batch.len()) };
+        stored.group.read_as(root(&stored.group), data_type).unwrap_or_else(|error| {
+            stored.note(error);
             new_null_array(data_type, self.batch.len())
         })
     }
 
     fn note_malformed(self, what: &str) {
-        self.stored.note(self.stored.group.malformed(what));
+        let stored = self.stored().expect("the head has made its own skeletons");
+        stored.note(stored.group.malformed(what));
     }
 }
 

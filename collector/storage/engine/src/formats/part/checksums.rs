@@ -4,7 +4,6 @@
 //! single bit flips would return wrong data without any error.
 
 use crate::formats::part::error::PartError;
-use crate::formats::part::open::has_possible_positions;
 use crate::formats::part::thrift::is_whole_struct;
 use bytes::Bytes;
 use parquet::file::metadata::{KeyValue, ParquetMetaDataReader, RowGroupMetaData};
@@ -42,10 +41,6 @@ impl ChunkChecksums {
         self.sums[group * self.columns + column]
     }
 
-    pub(crate) fn memory_bytes(&self) -> usize {
-        self.sums.len() * size_of::<u32>()
-    }
-
     pub(crate) fn entry(&self) -> KeyValue {
         let mut text = String::with_capacity(self.sums.len() * DIGITS);
         for sum in &self.sums {
@@ -73,6 +68,14 @@ impl ChunkChecksums {
             None => Err(PartError::malformed(path, "the footer does not have one checksum per column chunk")),
         }
     }
+}
+
+/// False when a chunk's offset or length is negative, which the library cannot handle.
+pub(crate) fn has_possible_positions(group: &RowGroupMetaData) -> bool {
+    group.columns().iter().all(|column| {
+        let start = column.dictionary_page_offset().unwrap_or_else(|| column.data_page_offset());
+        start >= 0 && column.data_page_offset() >= 0 && column.compressed_size() >= 0
+    })
 }
 
 /// For fuzzing: makes the chunk checksums of any records file valid, as far as its footer locates the chunks.

@@ -8,6 +8,8 @@
 
 use crate::formats::part::thrift::{DEPTH_MAX, Thrift, Unfamiliar, Wire};
 use crate::limits::PAGE_BYTES_MAX;
+use parquet::basic::{Compression, Type};
+use parquet::schema::types::ColumnDescriptor;
 use std::cell::RefCell;
 use std::ops::Range;
 use zstd::bulk::Decompressor;
@@ -17,6 +19,39 @@ use zstd::bulk::Decompressor;
 pub(crate) enum PagePacking {
     Plain,
     Zstd,
+}
+
+/// What a reader must know of a chunk before it reads its pages.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct ChunkFormat {
+    pub(crate) physical: Type,
+    /// The highest repetition level and the highest definition level.
+    pub(crate) levels: (i16, i16),
+    /// `None` for a compression that only the library reads.
+    packing: Option<PagePacking>,
+    unpacked_bytes: usize,
+}
+
+impl PagePacking {
+    pub(crate) fn from_compression(compression: Compression) -> Option<PagePacking> {
+        match compression {
+            Compression::ZSTD(_) => Some(PagePacking::Zstd),
+            Compression::UNCOMPRESSED => Some(PagePacking::Plain),
+            _ => None,
+        }
+    }
+}
+
+impl ChunkFormat {
+    pub(crate) fn new(column: &ColumnDescriptor, packing: Option<PagePacking>, unpacked_bytes: usize) -> ChunkFormat {
+        let levels = (column.max_rep_level(), column.max_def_level());
+        ChunkFormat { physical: column.physical_type(), levels, packing, unpacked_bytes }
+    }
+
+    /// The pages of a chunk of this format.
+    pub(crate) fn pages<'a>(&self, chunk: &'a [u8]) -> Result<ChunkPages<'a>, Unfamiliar> {
+        Ok(ChunkPages::new(chunk, self.packing.ok_or(Unfamiliar)?, self.unpacked_bytes))
+    }
 }
 
 /// What a page holds.

@@ -5,16 +5,24 @@
 //! groups of a stripe overlap in time, and a search for the newest records opens them all. So only logs with many rare
 //! fields are clustered (docs/decisions/0064).
 //!
-//! Start at [`RecordSample`] and [`sort_by_service`].
+//! Within a row group, the lines of a service that have the same fields are adjacent. The shared columns then have long
+//! runs of nulls and of similar values, which are small and quick to decode.
+//!
+//! Start at [`RecordSample`], [`sort_by_service`] and [`FieldClasses`].
 
 use crate::formats::batch::Batch;
 use crate::formats::layout::Layout;
 use crate::formats::name_set::NameSet;
+use crate::formats::part::stream_numbers::service_numbers;
+use crate::formats::part::words::{GroupWords, LetteredShapes};
 use crate::formats::part::write::RowAt;
 use crate::formats::shred::LineSample;
 use crate::limits::FEW_FIELDS_MAX;
+use memchr::{memchr_iter, memrchr2};
 use std::collections::HashMap;
 use std::sync::Arc;
+use text_index::ShapeTable;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// The fields and attributes of some log records.
 pub(super) struct RecordSample {
@@ -81,4 +89,66 @@ pub(super) fn sort_by_service(batches: &[Arc<Batch>], stripe: &mut [RowAt]) {
     for (target, record) in stripe.iter_mut().zip(sorted) {
         *target = record;
     }
+}
+
+/// For each shape a number that is equal where the lines have the same keys, and 0 where they have none.
+#[derive(Debug)]
+pub(super) struct FieldClasses(Vec<u32>);
+
+impl FieldClasses {
+    pub(super) fn new(shapes: &ShapeTable) -> FieldClasses {
+        FieldClasses((0..).map_while(|number| shapes.text(number)).map(hash_keys).collect())
+    }
+
+    /// Orders the records of each service by their class. `rows` are ordered by service, and match `words`.
+    pub(super) fn group_rows(
+        &self,
+        batches: &[Arc<Batch>],
+        rows: &[RowAt],
+        lettered: &LetteredShapes,
+        words: &mut GroupWords,
+    ) -> Vec<RowAt> {
+        let mut keys = Vec::with_capacity(rows.len());
+        for (index, (shape, service)) in words.shapes.iter().zip(service_numbers(batches, rows)).enumerate() {
+            let service = u64::from(service) << u32::BITS;
+            let key = match self.0.get(*shape as usize) {
+                // Most searches for a word read these lines and no others, so they share the last pages.
+                None => 1 << 63 | service,
+                // Only plain messages are read by the page, so only they gain from keeping their ids apart.
+                Some(0) => service | u64::from(lettered.is_lettered(*shape)),
+                Some(class) => service | u64::from(*class),
+            };
+            keys.push((key, index));
+        }
+        keys.sort_unstable();
+        let times: Vec<&[i64]> = batches.iter().map(|batch| batch.times()).collect();
+        reverse_every_other_run(&mut keys, |index| times[rows[index].batch()][rows[index].row()]);
+        words.shapes = keys.iter().map(|(_, index)| words.shapes[*index]).collect();
+        keys.iter().map(|(_, index)| rows[*index]).collect()
+    }
+}
+
+/// Makes the times of a row group go up and down in turns.
+///
+/// Times and sequences are stored as differences. A jump back to the start of the stripe, at the end of each run, would
+/// widen the 127 differences around it by about six bits.
+fn reverse_every_other_run(keys: &mut [(u64, usize)], time: impl Fn(usize) -> i64) {
+    let runs = keys.chunk_by_mut(|current, next| current.0 == next.0 && time(current.1) <= time(next.1));
+    for run in runs.skip(1).step_by(2) {
+        run.reverse();
+    }
+}
+
+/// Hashes what looks like the keys of JSON or logfmt. A mistake only costs compression, so the shape is not parsed.
+fn hash_keys(shape: &str) -> u32 {
+    let bytes = shape.as_bytes();
+    let mut hash = 0;
+    let is_json = shape.starts_with('{');
+    for end in memchr_iter(if is_json { b':' } else { b'=' }, bytes) {
+        let before = if is_json { bytes[..end].strip_suffix(b"\"") } else { Some(&bytes[..end]) };
+        let Some(before) = before else { continue };
+        let start = memrchr2(b'"', b' ', before).map_or(0, |border| border + 1);
+        hash = xxh3_64_with_seed(&before[start..], hash);
+    }
+    (hash >> u32::BITS) as u32
 }

@@ -112,7 +112,11 @@ impl PageValues<'_> {
         only.iter()
             .map(|row| {
                 let row = row - rows.first;
-                there += nulls.inner().slice(passed, row - passed).count_set_bits();
+                there += match row - passed {
+                    // The records of a service are mostly neighbours.
+                    1 => usize::from(nulls.is_valid(passed)),
+                    distance => nulls.inner().slice(passed, distance).count_set_bits(),
+                };
                 passed = row;
                 nulls.is_valid(row).then_some(there)
             })

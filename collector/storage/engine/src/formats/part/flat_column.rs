@@ -3,7 +3,7 @@
 //! The result equals that of the Parquet library; forms that are unknown here are left to the library ([`Unfamiliar`]).
 //! Only the pages that hold wanted records are unpacked.
 
-use crate::formats::part::chunk_pages::{ChunkPages, Layout, PackedPage, PageKind, PagePacking};
+use crate::formats::part::chunk_pages::{ChunkFormat, Layout, PackedPage, PageKind};
 use crate::formats::part::column_values::{Dictionary, EqualTexts, Gather, PageValues, Rows, gather};
 use crate::formats::part::packed_numbers::read_levels;
 use crate::formats::part::thrift::Unfamiliar;
@@ -11,14 +11,13 @@ use arrow_array::cast::AsArray;
 use arrow_array::{ArrayRef, StringArray};
 use arrow_buffer::{BooleanBuffer, NullBuffer};
 use arrow_schema::DataType;
-use parquet::basic::{Compression, Type};
-use parquet::file::metadata::ColumnChunkMetaData;
+use parquet::basic::Type;
 
 /// A column chunk, and what is wanted of it.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct FlatColumn<'a> {
     pub(crate) chunk: &'a [u8],
-    pub(crate) column: &'a ColumnChunkMetaData,
+    pub(crate) format: ChunkFormat,
     pub(crate) data_type: &'a DataType,
     /// The number of records in the row group.
     pub(crate) records: usize,
@@ -30,19 +29,19 @@ impl FlatColumn<'_> {
     /// The values of the wanted records. `distinct` is the result of [`FlatColumn::distinct`], if that was called.
     pub(crate) fn read(&self, distinct: Option<&StringArray>) -> Result<ArrayRef, Unfamiliar> {
         let has_dictionary =
-            chunk_pages(self.chunk, self.column)?.next()?.is_some_and(|page| page.kind == PageKind::Dictionary);
+            self.format.pages(self.chunk)?.next()?.is_some_and(|page| page.kind == PageKind::Dictionary);
         let data_type = match self.data_type {
             // Strings that nearly all differ are stored without a dictionary, and are returned that way.
             DataType::Dictionary(_, text) if !has_dictionary => text,
             data_type => data_type,
         };
         let expected = self.only.map_or(self.records, <[usize]>::len);
-        self.decode(gather(data_type, self.column.column_type(), expected, distinct)?)
+        self.decode(gather(data_type, self.format.physical, expected, distinct)?)
     }
 
     /// For each record of a column of strings, wanted or not, whether its string is one of these.
     pub(crate) fn equal_to(&self, texts: &[Box<str>]) -> Result<BooleanBuffer, Unfamiliar> {
-        if self.column.column_type() != Type::BYTE_ARRAY {
+        if self.format.physical != Type::BYTE_ARRAY {
             return Err(Unfamiliar);
         }
         let flags = FlatColumn { only: None, ..*self }.decode(Box::new(EqualTexts::new(texts, self.records)))?;
@@ -50,9 +49,8 @@ impl FlatColumn<'_> {
     }
 
     fn decode(&self, mut values: Box<dyn Gather + '_>) -> Result<ArrayRef, Unfamiliar> {
-        let mut pages = chunk_pages(self.chunk, self.column)?;
-        let described = self.column.column_descr();
-        let is_nullable = match (described.max_rep_level(), described.max_def_level()) {
+        let mut pages = self.format.pages(self.chunk)?;
+        let is_nullable = match self.format.levels {
             (0, levels @ (0 | 1)) => levels == 1,
             _ => return Err(Unfamiliar),
         };
@@ -85,12 +83,10 @@ impl FlatColumn<'_> {
     /// The distinct strings of all records, without reading which record has which; `None` when some are stored outside
     /// the dictionary.
     pub(crate) fn distinct(&self) -> Result<Option<StringArray>, Unfamiliar> {
-        let described = self.column.column_descr();
-        let levels = (described.max_rep_level(), described.max_def_level());
-        if described.physical_type() != Type::BYTE_ARRAY || !matches!(levels, (0, 0 | 1)) {
+        if self.format.physical != Type::BYTE_ARRAY || !matches!(self.format.levels, (0, 0 | 1)) {
             return Err(Unfamiliar);
         }
-        let mut pages = chunk_pages(self.chunk, self.column)?;
+        let mut pages = self.format.pages(self.chunk)?;
         let first = pages.next()?.filter(|page| page.kind == PageKind::Dictionary);
         let Some(first) = first else { return Ok(None) };
         while let Some(page) = pages.next()? {
@@ -118,17 +114,6 @@ fn page_values<'a>(
     };
     let there = page.values - nulls.as_ref().map_or(0, NullBuffer::null_count);
     Ok(PageValues { page, bytes, there, nulls, dictionary })
-}
-
-/// The pages of a chunk.
-pub(crate) fn chunk_pages<'a>(chunk: &'a [u8], column: &ColumnChunkMetaData) -> Result<ChunkPages<'a>, Unfamiliar> {
-    let packing = match column.compression() {
-        Compression::ZSTD(_) => PagePacking::Zstd,
-        Compression::UNCOMPRESSED => PagePacking::Plain,
-        _ => return Err(Unfamiliar),
-    };
-    let unpacked_max = usize::try_from(column.uncompressed_size()).map_err(|_| Unfamiliar)?;
-    Ok(ChunkPages::new(chunk, packing, unpacked_max))
 }
 
 #[cfg(test)]

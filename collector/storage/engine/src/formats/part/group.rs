@@ -3,9 +3,10 @@
 use crate::formats::attributes::{IN_REST, TypedKey};
 use crate::formats::batch::{Batch, typed_field};
 use crate::formats::layout::{COMMON_COLUMNS, Layout};
-use crate::formats::part::chunk_pages::has_whole_headers;
+use crate::formats::part::chunk_pages::{ChunkFormat, has_whole_headers};
 use crate::formats::part::error::PartError;
 use crate::formats::part::flat_column::FlatColumn;
+use crate::formats::part::footer::{ChunkEntry, ChunkTable};
 use crate::formats::part::group_facts::GroupFacts;
 use crate::formats::part::index_file::Section;
 use crate::formats::part::inventory::Inventory;
@@ -26,9 +27,8 @@ use arrow_schema::DataType;
 use bytes::Bytes;
 use model::{Stream, TimeRange, ValueKind};
 use parquet::arrow::ProjectionMask;
-use parquet::arrow::arrow_reader::{ParquetRecordBatchReaderBuilder, RowSelection};
+use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ParquetRecordBatchReaderBuilder, RowSelection};
 use parquet::errors::ParquetError;
-use parquet::file::metadata::ColumnChunkMetaData;
 use std::ops::Range;
 use std::sync::Arc;
 use text_index::{CharacterSet, EscapedWords, ShapeList, ShapeMatcher, ShapeResult};
@@ -43,6 +43,15 @@ pub struct StoredGroup {
     only: Option<Arc<[usize]>>,
     /// The file of records, opened at the first read.
     file: Arc<OpenFile>,
+    /// Held only while it is open, since a query lists all row groups of its range at once.
+    chunk_table: Option<Arc<ChunkTable>>,
+}
+
+/// A column chunk that was read and checked.
+struct Chunk {
+    start: u64,
+    bytes: Bytes,
+    format: ChunkFormat,
 }
 
 /// The batch's columns of times and of streams.
@@ -51,25 +60,33 @@ const STREAM: usize = 2;
 
 impl StoredGroup {
     pub(crate) fn new(contents: Arc<Contents>, layout: Arc<Layout>, number: usize, file: Arc<OpenFile>) -> StoredGroup {
-        StoredGroup { contents, layout, number, only: None, file }
+        StoredGroup { contents, layout, number, only: None, file, chunk_table: None }
     }
 
     /// Opens it as a batch. Columns are read on first use; the file then stays open as long as the batch exists.
     pub fn open(mut self) -> Batch {
         // A separate handle: the value that this was cloned from may live longer.
         self.file = Arc::default();
+        // The first read reports an error.
+        self.chunk_table = self.contents.chunk_table().ok();
         let layout = self.layout.clone();
         Batch::stored(&layout, self)
     }
 
     /// Opens some of its records as a batch, by their ascending numbers. Pages that hold none of them are not unpacked.
-    pub fn open_only(mut self, rows: &[usize]) -> Batch {
+    pub fn open_only(mut self, rows: impl Into<Arc<[usize]>>) -> Batch {
+        let rows = rows.into();
         debug_assert!(
             rows.is_sorted_by(|current, next| current < next)
                 && rows.last().is_none_or(|last| *last < self.all_records())
         );
-        self.only = Some(rows.into());
+        self.only = Some(rows);
         self.open()
+    }
+
+    /// The numbers of the records that were opened; `None` for all.
+    pub fn picked_rows(&self) -> Option<&[usize]> {
+        self.only.as_deref()
     }
 
     /// How many records it has.
@@ -121,6 +138,20 @@ impl StoredGroup {
         let streams = &self.contents.streams;
         self.with_inventory(|inventory| inventory.streams.iter().any(|number| test(&streams[*number as usize])))
             .unwrap_or(true)
+    }
+
+    /// For each stream of its part, whether it has records here and passes the test. `None` when all of its streams pass.
+    pub fn passing_streams(&self, test: &mut dyn FnMut(&Stream) -> bool) -> Option<Vec<bool>> {
+        let streams = &self.contents.streams;
+        self.with_inventory(|inventory| {
+            let mut passing = vec![false; streams.len()];
+            let mut has_failed = false;
+            for number in inventory.streams.iter().map(|number| *number as usize) {
+                passing[number] = test(&streams[number]);
+                has_failed |= !passing[number];
+            }
+            has_failed.then_some(passing)
+        })?
     }
 
     /// False when none of its records has this attribute itself, nor a map or list that the key leads into.
@@ -250,27 +281,51 @@ impl StoredGroup {
     /// The distinct strings of a column of the batch, without reading which record has which. `None` when there is no
     /// dictionary, or after an error, which reading the column will report.
     pub(crate) fn distinct(&self, index: usize) -> Option<StringArray> {
-        let (leaf, column) = self.whole_leaf(self.file_layout().for_batch_column(index))?;
-        column.dictionary_page_offset()?;
-        let (_, chunk) = self.contents.read_chunk(&self.file, self.number, leaf).ok()?;
-        let records = self.all_records();
-        FlatColumn { chunk: &chunk, column, data_type: &DataType::Utf8, records, only: None }.distinct().ok()?
+        let leaf = self.whole_leaf(self.file_layout().for_batch_column(index))?;
+        if !self.chunk_entry(leaf).ok()?.has_dictionary {
+            return None;
+        }
+        self.text_column(&self.read_chunk(leaf).ok()?).distinct().ok()?
     }
 
     /// For each record whether its string in a column of the file is one of these. `None` after an error, which reading
     /// the column will report.
     pub(crate) fn equal_in(&self, root: usize, texts: &[Box<str>]) -> Option<BooleanBuffer> {
-        let (leaf, column) = self.whole_leaf(root)?;
-        let (_, chunk) = self.contents.read_chunk(&self.file, self.number, leaf).ok()?;
-        let records = self.all_records();
-        FlatColumn { chunk: &chunk, column, data_type: &DataType::Utf8, records, only: None }.equal_to(texts).ok()
+        let chunk = self.read_chunk(self.whole_leaf(root)?).ok()?;
+        self.text_column(&chunk).equal_to(texts).ok()
     }
 
-    /// The leaf of a column of the file, and its chunk's metadata; `None` for lists, and when only some records are read.
-    fn whole_leaf(&self, root: usize) -> Option<(usize, &ColumnChunkMetaData)> {
-        let leaves = self.contents.leaves.get(root)?;
-        let group = self.contents.metadata.metadata().row_group(self.number);
-        (self.only.is_none() && leaves.len() == 1).then(|| (leaves.start, group.column(leaves.start)))
+    fn text_column<'a>(&self, chunk: &'a Chunk) -> FlatColumn<'a> {
+        let records = self.all_records();
+        FlatColumn { chunk: &chunk.bytes, format: chunk.format, data_type: &DataType::Utf8, records, only: None }
+    }
+
+    /// The leaf of a column of the file; `None` for lists, and when only some records are read.
+    fn whole_leaf(&self, root: usize) -> Option<usize> {
+        let leaves = self.contents.schema.leaves.get(root)?;
+        (self.only.is_none() && leaves.len() == 1).then_some(leaves.start)
+    }
+
+    fn leaves(&self, root: usize) -> Result<Range<usize>, PartError> {
+        self.contents
+            .schema
+            .leaves
+            .get(root)
+            .cloned()
+            .ok_or_else(|| self.malformed(&format!("it has no column {root}")))
+    }
+
+    fn chunk_entry(&self, leaf: usize) -> Result<ChunkEntry, PartError> {
+        Ok(match &self.chunk_table {
+            Some(table) => table.group(self.number)[leaf],
+            None => self.contents.chunk_table()?.group(self.number)[leaf],
+        })
+    }
+
+    fn read_chunk(&self, leaf: usize) -> Result<Chunk, PartError> {
+        let entry = self.chunk_entry(leaf)?;
+        let bytes = self.contents.read_chunk(&self.file, &entry)?;
+        Ok(Chunk { start: entry.start, bytes, format: self.contents.schema.chunk_format(leaf, &entry) })
     }
 
     /// Reads a column of the batch. `distinct` is its dictionary, if that was read already.
@@ -323,27 +378,30 @@ impl StoredGroup {
         self.contents.index.section(section, u32::try_from(self.number).unwrap_or(u32::MAX))
     }
 
+    /// The footer of its part in the form of the Parquet library. It is not read again while the result is held.
+    pub(crate) fn metadata(&self) -> Result<Arc<ArrowReaderMetadata>, PartError> {
+        self.contents.metadata()
+    }
+
     /// The chunks of a column of the file, packed and checked.
     pub(crate) fn chunks(&self, root: usize) -> Result<Vec<PackedChunk>, PartError> {
-        let contents = &*self.contents;
-        let leaves = contents.leaves.get(root).cloned();
-        let leaves = leaves.ok_or_else(|| PartError::malformed(&contents.path, format!("it has no column {root}")))?;
-        leaves
-            .map(|leaf| {
-                let ranges = vec![contents.read_chunk(&self.file, self.number, leaf)?];
-                let bytes = Ranges { file_bytes: contents.bytes, ranges };
-                let metadata = contents.metadata.metadata().row_group(self.number).column(leaf).clone();
-                Ok(PackedChunk { bytes, metadata, records: self.all_records() as u64 })
-            })
-            .collect()
+        let footer = self.metadata()?;
+        let mut chunks = Vec::new();
+        for leaf in self.leaves(root)? {
+            let Chunk { start, bytes, .. } = self.read_chunk(leaf)?;
+            let bytes = Ranges { file_bytes: self.contents.file.bytes, ranges: vec![(start, bytes)] };
+            let metadata = footer.metadata().row_group(self.number).column(leaf).clone();
+            chunks.push(PackedChunk { bytes, metadata, records: self.all_records() as u64 });
+        }
+        Ok(chunks)
     }
 
     /// The pages of its messages; `None` where there are no messages, or when only some records are read.
     pub(crate) fn text_pages(&self) -> Option<TextPages> {
         let text = COMMON_COLUMNS + self.layout.message()?.text;
-        let leaf = self.contents.leaves.get(self.contents.file_layout.for_batch_column(text))?.start;
-        let pages = TextPages::new(self.contents.clone(), self.file.clone(), self.number, leaf, self.records());
-        if self.only.is_none() { Some(pages) } else { None }
+        let leaf = self.whole_leaf(self.contents.file_layout.for_batch_column(text))?;
+        let entry = self.chunk_entry(leaf).ok()?;
+        Some(TextPages::new(self.contents.clone(), self.file.clone(), entry, leaf, self.records()))
     }
 
     /// A column of empty values.
@@ -362,25 +420,19 @@ impl StoredGroup {
     /// Reads a column of the file.
     pub(crate) fn read(&self, root: usize, distinct: Option<&StringArray>) -> Result<ArrayRef, PartError> {
         let contents = &*self.contents;
-        let leaves = contents
-            .leaves
-            .get(root)
-            .cloned()
-            .ok_or_else(|| PartError::malformed(&contents.path, format!("it has no column {root}")))?;
-        let ranges = leaves
-            .clone()
-            .map(|leaf| contents.read_chunk(&self.file, self.number, leaf))
-            .collect::<Result<Vec<(u64, Bytes)>, _>>()?;
+        let chunks = self.leaves(root)?.map(|leaf| self.read_chunk(leaf)).collect::<Result<Vec<Chunk>, _>>()?;
         // The library reads the forms that this program does not write, and reports damage.
-        if let Ok(column) = self.read_by_hand(root, leaves, &ranges, distinct) {
+        if let Ok(column) = self.read_by_hand(root, &chunks, distinct) {
             return Ok(column);
         }
-        if !ranges.iter().all(|(_, chunk)| has_whole_headers(chunk)) {
+        if !chunks.iter().all(|chunk| has_whole_headers(&chunk.bytes)) {
             return Err(PartError::malformed(&contents.path, "the pages of a column chunk are not contiguous"));
         }
-        let ranges = Ranges { file_bytes: contents.bytes, ranges };
-        let mask = ProjectionMask::roots(contents.metadata.parquet_schema(), [root]);
-        let reader = ParquetRecordBatchReaderBuilder::new_with_metadata(ranges, contents.metadata.clone())
+        let ranges = chunks.into_iter().map(|chunk| (chunk.start, chunk.bytes)).collect();
+        let ranges = Ranges { file_bytes: contents.file.bytes, ranges };
+        let metadata = self.metadata()?;
+        let mask = ProjectionMask::roots(metadata.parquet_schema(), [root]);
+        let reader = ParquetRecordBatchReaderBuilder::new_with_metadata(ranges, ArrowReaderMetadata::clone(&metadata))
             .with_row_groups(vec![self.number])
             .with_projection(mask)
             .with_batch_size(self.records());
@@ -422,8 +474,17 @@ impl StoredGroup {
         if self.body_keys().is_empty() {
             return 0;
         }
-        let used = self.contents.used_body_columns[self.number]
-            .get_or_init(|| (0..self.body_keys().len()).filter(|column| self.body_value_count(*column) > 0).count());
+        let known = &self.contents.used_body_columns[self.number];
+        if known.get().is_none()
+            && let Ok(table) = self.contents.chunk_table()
+        {
+            let held = StoredGroup { chunk_table: Some(table), ..self.clone() };
+            known.get_or_init(|| {
+                (0..self.body_keys().len()).filter(|column| held.body_value_count(*column) > 0).count()
+            });
+        }
+        // Without the table, the first read reports an error.
+        let used = known.get().copied().unwrap_or(self.body_keys().len());
         // The skeletons are one more column.
         let slot_bytes = (used + 1) * self.all_records() * size_of::<u64>();
         (crate::limits::SHREDDED_TEXT_COPIES - 1) * self.text_bytes() + slot_bytes as u64
@@ -431,6 +492,10 @@ impl StoredGroup {
 
     pub(crate) fn body_keys(&self) -> &[BodyKey] {
         &self.contents.body
+    }
+
+    pub(crate) fn shared_body_keys(&self) -> Arc<[BodyKey]> {
+        self.contents.body.clone()
     }
 
     /// The column of the file that holds the skeletons.
@@ -448,7 +513,7 @@ impl StoredGroup {
     }
 
     /// The named columns of a path that have values.
-    pub(crate) fn named_columns(&self, path: &str) -> impl Iterator<Item = usize> {
+    fn named_columns(&self, path: &str) -> impl Iterator<Item = usize> {
         let keys = self.body_keys();
         (0..keys.len()).filter(move |column| keys[*column].path() == Some(path) && self.body_value_count(*column) > 0)
     }
@@ -493,12 +558,9 @@ impl StoredGroup {
     }
 
     fn value_count(&self, root: usize) -> Option<u64> {
-        let nulls = self.chunk(root).and_then(|chunk| chunk.statistics()?.null_count_opt());
-        (self.all_records() as u64).checked_sub(nulls?)
-    }
-
-    fn chunk(&self, root: usize) -> Option<&ColumnChunkMetaData> {
-        self.contents.metadata.metadata().row_group(self.number).columns().get(self.contents.leaves.get(root)?.start)
+        let leaf = self.contents.schema.leaves.get(root)?.start;
+        let nulls = self.chunk_entry(leaf).ok()?.null_count?;
+        (self.all_records() as u64).checked_sub(nulls.into())
     }
 }
 
@@ -507,20 +569,15 @@ impl StoredGroup {
     fn read_by_hand(
         &self,
         root: usize,
-        leaves: Range<usize>,
-        chunks: &[(u64, Bytes)],
+        chunks: &[Chunk],
         distinct: Option<&StringArray>,
     ) -> Result<ArrayRef, Unfamiliar> {
-        let metadata = &self.contents.metadata;
-        let data_type = metadata.schema().fields().get(root).ok_or(Unfamiliar)?.data_type();
-        let group = metadata.metadata().row_group(self.number);
+        let data_type = self.contents.schema.arrow.fields().get(root).ok_or(Unfamiliar)?.data_type();
         let records = self.all_records();
         let only = self.only.as_deref();
-        let chunk_bytes = chunks.iter().map(|(_, chunk)| &chunk[..]);
-        let leaves: Vec<(&[u8], &ColumnChunkMetaData)> =
-            leaves.zip(chunk_bytes).map(|(leaf, chunk)| (chunk, group.column(leaf))).collect();
+        let leaves: Vec<(&[u8], ChunkFormat)> = chunks.iter().map(|chunk| (&chunk.bytes[..], chunk.format)).collect();
         match leaves.as_slice() {
-            [(chunk, column)] => FlatColumn { chunk, column, data_type, records, only }.read(distinct),
+            &[(chunk, format)] => FlatColumn { chunk, format, data_type, records, only }.read(distinct),
             leaves => ListColumn { leaves, data_type, records, only }.read(),
         }
     }

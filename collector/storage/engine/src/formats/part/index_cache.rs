@@ -5,6 +5,9 @@
 //!
 //! When the cache is full, unreachable entries are evicted first: those of deleted parts, and duplicates that two
 //! threads read at once. Next are the entries that were not used since the last eviction pass, oldest first.
+//!
+//! *Bulky* values, such as word sets, have a queue of their own, and are evicted first. One search of a month reads
+//! gigabytes of them, and would otherwise evict the small values that every query needs.
 
 use parking_lot::Mutex;
 use std::any::Any;
@@ -16,7 +19,20 @@ use std::sync::{Arc, Weak};
 #[derive(Debug)]
 pub(crate) struct IndexCache {
     bytes_max: u64,
-    held: Mutex<Entries>,
+    held: Mutex<Queues>,
+}
+
+#[derive(Debug, Default)]
+struct Queues {
+    small: Entries,
+    bulky: Entries,
+}
+
+/// The queue of a value.
+#[derive(Debug, Clone, Copy)]
+enum Size {
+    Small,
+    Bulky,
 }
 
 #[derive(Debug, Default)]
@@ -51,6 +67,8 @@ impl<T> Default for CachedValue<T> {
 
 /// All entries are swept when this fraction of them is new.
 const NEW_SHARE: usize = 4;
+/// Small values cannot push bulky ones out of this fraction of the cache.
+const BULKY_SHARE: u64 = 4;
 
 impl IndexCache {
     pub(crate) fn new(bytes_max: u64) -> IndexCache {
@@ -58,27 +76,19 @@ impl IndexCache {
     }
 
     /// Inserts an entry, and evicts others when the cache is full.
-    fn insert(&self, entry: Entry) {
+    fn insert(&self, entry: Entry, size: Size) {
         let mut held = self.held.lock();
-        held.bytes += entry.bytes;
-        held.entries.push_back(entry);
-        held.new += 1;
-        let mut evicted = Vec::new();
-        // A full sweep waits until a share of the entries is new, so its amortised cost for each entry is constant.
-        if held.bytes > self.bytes_max && held.new * NEW_SHARE >= held.entries.len() {
-            held.sweep(&mut evicted);
+        let Queues { small, bulky } = &mut *held;
+        match size {
+            Size::Small => small.push(entry),
+            Size::Bulky => bulky.push(entry),
         }
-        // Each entry gets one second chance, so concurrent readers cannot keep this loop running.
-        let mut chances = held.entries.len();
-        while held.bytes > self.bytes_max {
-            let Some(entry) = held.entries.pop_front() else { break };
-            if chances > 0 && entry.is_reachable() && entry.was_used.swap(false, Ordering::Relaxed) {
-                chances -= 1;
-                held.entries.push_back(entry);
-                continue;
-            }
-            held.bytes -= entry.bytes;
-            evicted.push(entry);
+        let mut evicted = Vec::new();
+        if small.bytes + bulky.bytes > self.bytes_max {
+            small.sweep_if_due(&mut evicted);
+            bulky.sweep_if_due(&mut evicted);
+            bulky.shrink_to(self.bytes_max.saturating_sub(small.bytes).max(self.bytes_max / BULKY_SHARE), &mut evicted);
+            small.shrink_to(self.bytes_max - bulky.bytes, &mut evicted);
         }
         // Freeing is slow, so it happens outside the lock.
         drop(held);
@@ -87,7 +97,32 @@ impl IndexCache {
 }
 
 impl Entries {
-    fn sweep(&mut self, evicted: &mut Vec<Entry>) {
+    fn push(&mut self, entry: Entry) {
+        self.bytes += entry.bytes;
+        self.entries.push_back(entry);
+        self.new += 1;
+    }
+
+    fn shrink_to(&mut self, bytes_max: u64, evicted: &mut Vec<Entry>) {
+        // Each entry gets one second chance, so concurrent readers cannot keep this loop running.
+        let mut chances = self.entries.len();
+        while self.bytes > bytes_max {
+            let Some(entry) = self.entries.pop_front() else { break };
+            if chances > 0 && entry.is_reachable() && entry.was_used.swap(false, Ordering::Relaxed) {
+                chances -= 1;
+                self.entries.push_back(entry);
+                continue;
+            }
+            self.bytes -= entry.bytes;
+            evicted.push(entry);
+        }
+    }
+
+    /// Evicts the unreachable entries once a share of all is new, so the amortised cost for each entry is constant.
+    fn sweep_if_due(&mut self, evicted: &mut Vec<Entry>) {
+        if self.new * NEW_SHARE < self.entries.len() {
+            return;
+        }
         self.new = 0;
         let entries = std::mem::take(&mut self.entries);
         let (alive, dead): (VecDeque<Entry>, VecDeque<Entry>) = entries.into_iter().partition(Entry::is_reachable);
@@ -109,6 +144,24 @@ impl<T: Send + Sync + 'static> CachedValue<T> {
     ///
     /// Two concurrent callers may both read it; no lock is held while the disk is read.
     pub(crate) fn get<E>(&self, cache: &IndexCache, read: impl FnOnce() -> Result<(T, u64), E>) -> Result<Arc<T>, E> {
+        self.get_sized(cache, Size::Small, read)
+    }
+
+    /// Like [`CachedValue::get`], for a value that is evicted before the others.
+    pub(crate) fn get_bulky<E>(
+        &self,
+        cache: &IndexCache,
+        read: impl FnOnce() -> Result<(T, u64), E>,
+    ) -> Result<Arc<T>, E> {
+        self.get_sized(cache, Size::Bulky, read)
+    }
+
+    fn get_sized<E>(
+        &self,
+        cache: &IndexCache,
+        size: Size,
+        read: impl FnOnce() -> Result<(T, u64), E>,
+    ) -> Result<Arc<T>, E> {
         let known = {
             let last = self.last.lock();
             last.0.upgrade().inspect(|_| last.1.store(true, Ordering::Relaxed))
@@ -121,7 +174,7 @@ impl<T: Send + Sync + 'static> CachedValue<T> {
         // Marked from the start, or the marked entries would push it out at once.
         let was_used = Arc::new(AtomicBool::new(true));
         *self.last.lock() = (Arc::downgrade(&entry), was_used.clone());
-        cache.insert(Entry { _value: entry.clone(), bytes, was_used });
+        cache.insert(Entry { _value: entry.clone(), bytes, was_used }, size);
         Ok(entry)
     }
 }

@@ -161,6 +161,7 @@ impl IndexWriter {
 pub(crate) struct IndexReader {
     path: PathBuf,
     disk: Arc<dyn Disk>,
+    /// By section, then by row group.
     locations: Vec<SectionLocation>,
 }
 
@@ -207,7 +208,7 @@ impl IndexReader {
         check(path, "directory", offset, &directory, expected)?;
         // The directory of another index would pass its own checksum too.
         check(path, "directory", offset, &[&directory[..], &trailer[..]].concat(), facts.tail_crc32c)?;
-        let locations: Vec<SectionLocation> = directory
+        let mut locations: Vec<SectionLocation> = directory
             .chunks_exact(ENTRY_BYTES)
             .map(|entry| SectionLocation {
                 section: number(entry, 0),
@@ -223,17 +224,18 @@ impl IndexReader {
         {
             return Err(PartError::malformed(path, "a section extends beyond the file"));
         }
+        locations.sort_by_key(|location| (location.section, location.group));
         Ok(IndexReader { path: path.to_path_buf(), disk: disk.clone(), locations })
     }
 
     /// The bytes of a section, checked; `None` when there is none.
     pub(crate) fn section(&self, section: Section, group: u32) -> Result<Option<Vec<u8>>, PartError> {
-        let number = section.number();
-        let Some(location) =
-            self.locations.iter().find(|location| location.section == number && location.group == group)
+        let wanted = (section.number(), group);
+        let Ok(index) = self.locations.binary_search_by_key(&wanted, |location| (location.section, location.group))
         else {
             return Ok(None);
         };
+        let location = self.locations[index];
         let length = usize::try_from(location.bytes).map_err(|_| PartError::malformed(&self.path, section.name()))?;
         let bytes = open_and_read_at(&*self.disk, &self.path, location.offset, length)?;
         check(&self.path, section.name(), location.offset, &bytes, location.crc32c)?;
@@ -248,6 +250,10 @@ impl IndexReader {
 
     pub(crate) fn path(&self) -> &Path {
         &self.path
+    }
+
+    pub(crate) fn memory_bytes(&self) -> usize {
+        size_of_val(self.locations.as_slice())
     }
 
     /// Reads every section and compares its checksum.

@@ -4,9 +4,8 @@
 //! repetition level is 0 where a record begins, the definition level 1 where there is an entry. They are the same in
 //! each leaf.
 
-use crate::formats::part::chunk_pages::{PackedPage, PageKind};
+use crate::formats::part::chunk_pages::{ChunkFormat, PackedPage, PageKind};
 use crate::formats::part::column_values::{Dictionary, PageValues, Rows, gather};
-use crate::formats::part::flat_column::chunk_pages;
 use crate::formats::part::packed_numbers::read_levels;
 use crate::formats::part::thrift::Unfamiliar;
 use crate::limits::ENTRIES_PER_RECORD_MAX;
@@ -14,13 +13,12 @@ use arrow_array::{ArrayRef, ListArray, StructArray, UInt64Array, new_empty_array
 use arrow_buffer::{BooleanBuffer, OffsetBuffer, ScalarBuffer};
 use arrow_schema::DataType;
 use arrow_select::take::take;
-use parquet::file::metadata::ColumnChunkMetaData;
 use std::sync::Arc;
 
 /// The chunks of a list's leaves, and what is wanted of them.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ListColumn<'a> {
-    pub(crate) leaves: &'a [(&'a [u8], &'a ColumnChunkMetaData)],
+    pub(crate) leaves: &'a [(&'a [u8], ChunkFormat)],
     pub(crate) data_type: &'a DataType,
     /// The number of records in the row group.
     pub(crate) records: usize,
@@ -38,8 +36,8 @@ impl ListColumn<'_> {
         }
         let mut ends: Option<OffsetBuffer<i32>> = None;
         let mut columns: Vec<ArrayRef> = Vec::with_capacity(fields.len());
-        for ((chunk, column), field) in self.leaves.iter().zip(fields) {
-            let leaf = Leaf::read(chunk, column)?;
+        for ((chunk, format), field) in self.leaves.iter().zip(fields) {
+            let leaf = Leaf::read(chunk, *format)?;
             // Each record has at least one level, and more only for its entries, whose number is limited.
             if leaf.page.values > self.records.saturating_mul(ENTRIES_PER_RECORD_MAX) {
                 return Err(Unfamiliar);
@@ -60,7 +58,7 @@ impl ListColumn<'_> {
                     let dictionary = leaf.dictionary.map(|page| Dictionary::new(chunk, page));
                     let dictionary = dictionary.as_ref();
                     let values = PageValues { page: &leaf.page, bytes, there: count, nulls: None, dictionary };
-                    let mut gathered = gather(field.data_type(), column.column_descr().physical_type(), count, None)?;
+                    let mut gathered = gather(field.data_type(), format.physical, count, None)?;
                     gathered.take(&values, Rows::all(count))?;
                     gathered.finish()?
                 }
@@ -83,12 +81,11 @@ struct Leaf {
 }
 
 impl Leaf {
-    fn read(chunk: &[u8], column: &ColumnChunkMetaData) -> Result<Leaf, Unfamiliar> {
-        let described = column.column_descr();
-        if (described.max_rep_level(), described.max_def_level()) != (1, 1) {
+    fn read(chunk: &[u8], format: ChunkFormat) -> Result<Leaf, Unfamiliar> {
+        if format.levels != (1, 1) {
             return Err(Unfamiliar);
         }
-        let mut pages = chunk_pages(chunk, column)?;
+        let mut pages = format.pages(chunk)?;
         let mut page = pages.next()?.ok_or(Unfamiliar)?;
         let mut dictionary = None;
         if page.kind == PageKind::Dictionary {
@@ -109,19 +106,22 @@ fn offsets(
     entries: &BooleanBuffer,
     records: usize,
 ) -> Result<OffsetBuffer<i32>, Unfamiliar> {
-    let mut offsets: Vec<i32> = Vec::with_capacity(records + 1);
-    let mut count = 0i32;
-    for (continues, is_entry) in continues.iter().zip(entries) {
-        if !continues {
-            offsets.push(count);
-        } else if !is_entry || offsets.is_empty() {
-            return Err(Unfamiliar);
-        }
-        count = count.checked_add(i32::from(is_entry)).ok_or(Unfamiliar)?;
-    }
-    if offsets.len() != records {
+    if continues.len() - continues.count_set_bits() != records || i32::try_from(entries.len()).is_err() {
         return Err(Unfamiliar);
     }
-    offsets.push(count);
+    let mut offsets: Vec<i32> = Vec::with_capacity(records + 1);
+    let mut count = 0;
+    let mut continued = 0;
+    // Most records have no entry, so only the entries are visited.
+    for level in entries.set_indices() {
+        continued += usize::from(continues.value(level));
+        let record = level.checked_sub(continued).filter(|record| *record < records).ok_or(Unfamiliar)?;
+        offsets.resize(record + 1, count);
+        count += 1;
+    }
+    if continued != continues.len() - records {
+        return Err(Unfamiliar);
+    }
+    offsets.resize(records + 1, count);
     Ok(OffsetBuffer::new(ScalarBuffer::from(offsets)))
 }

@@ -114,7 +114,7 @@ fn sample(
         let staying: Vec<usize> =
             (0..batch.len()).filter(|row| stays.as_ref().is_none_or(|stays| stays[*row])).collect();
         let rows: Vec<usize> = sampled(&staying, records.div_ceil(SAMPLED_LINES)).collect();
-        let picked = source.group.clone().open_only(&rows);
+        let picked = source.group.clone().open_only(rows.as_slice());
         for row in 0..rows.len() {
             sample.add(layout, &picked, row);
         }

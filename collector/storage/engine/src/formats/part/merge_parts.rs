@@ -20,7 +20,7 @@
 
 use crate::formats::batch::Batch;
 use crate::formats::layout::Layout;
-use crate::formats::part::clustering::sort_by_service;
+use crate::formats::part::clustering::{FieldClasses, sort_by_service};
 use crate::formats::part::error::PartError;
 use crate::formats::part::gather::Gatherer;
 use crate::formats::part::group::StoredGroup;
@@ -37,6 +37,7 @@ use crate::formats::part::write::{
 };
 use crate::limits::{STRIPE_GROUPS_MAX, STRIPE_GROUPS_MIN};
 use basics::{Disk, ErrorClass, error_chain};
+use parquet::arrow::arrow_reader::ArrowReaderMetadata;
 use std::path::Path;
 use std::sync::Arc;
 use text_index::ShapeTable;
@@ -114,6 +115,7 @@ pub(crate) fn merge_parts<'a>(
         selection,
         writer,
         lettered: LetteredShapes::from_forms(shapes.forms()),
+        classes: is_clustered.then(|| FieldClasses::new(&shapes)),
         shapes,
         shape_numbers,
         streams: StreamNumbers::default(),
@@ -167,6 +169,8 @@ pub(super) struct InputGroup {
     pub(super) input: usize,
     pub(super) group: StoredGroup,
     pub(super) inventory: Arc<Option<Inventory>>,
+    /// Copying a row group needs the footer, which the cache may be too small to keep.
+    _metadata: Arc<ArrowReaderMetadata>,
 }
 
 impl InputGroup {
@@ -183,7 +187,8 @@ fn groups_in_order(inputs: &[&Part]) -> Result<Vec<InputGroup>, MergeFailure> {
         let groups = part.groups().map_err(|error| MergeFailure::input(input, &error))?;
         for group in groups {
             let inventory = group.inventory().map_err(|error| MergeFailure::input(input, &error))?;
-            sources.push(InputGroup { input, group, inventory });
+            let metadata = group.metadata().map_err(|error| MergeFailure::input(input, &error))?;
+            sources.push(InputGroup { input, group, inventory, _metadata: metadata });
         }
     }
     sources.sort_by_key(|source| source.group.time_range().start);
@@ -271,6 +276,8 @@ struct ActiveMerge<'a> {
     writer: PartWriter<'a>,
     shapes: ShapeTable,
     lettered: LetteredShapes,
+    /// `None` unless the part is clustered.
+    classes: Option<FieldClasses>,
     /// By input.
     shape_numbers: Vec<Vec<Option<u32>>>,
     streams: StreamNumbers,
@@ -457,7 +464,10 @@ impl ActiveMerge<'_> {
     fn write_rows(&mut self, rows: &[RowAt]) -> Result<(), MergeFailure> {
         let rows = self.streams.in_stream_order(&self.open, rows);
         let mut words = self.reader.read(self.layout, &self.open, &rows, &mut self.shapes);
-        let rows = self.lettered.behind_others(self.layout, rows, &mut words);
+        let rows = match &self.classes {
+            Some(classes) => classes.group_rows(&self.open, &rows, &self.lettered, &mut words),
+            None => self.lettered.behind_others(self.layout, &self.open, rows, &mut words),
+        };
         let group =
             self.gatherer.gather(&self.open, &self.writer.typed, &rows, &mut self.streams, words.shapes.clone());
         for (batch, input) in self.open.iter().zip(&self.inputs) {

@@ -6,19 +6,19 @@
 
 use crate::formats::attributes::TypedKey;
 use crate::formats::layout::Layout;
-use crate::formats::part::checksums::ChunkChecksums;
 use crate::formats::part::column_characters::ColumnCharacters;
 use crate::formats::part::error::PartError;
+use crate::formats::part::footer::{ChunkEntry, ChunkTable, FileSchema, Footer};
 use crate::formats::part::group::StoredGroup;
 use crate::formats::part::group_facts::{self, GroupFacts};
 use crate::formats::part::index_cache::{CachedValue, IndexCache};
-use crate::formats::part::index_file::{IndexReader, Section, check, number, read_at};
+use crate::formats::part::index_file::{IndexReader, Section, check, read_at};
 use crate::formats::part::inventory::Inventory;
+use crate::formats::part::records_file::FileFacts;
 use crate::formats::part::rollup::{KeyLocation, OtherKeys, Rollup};
-use crate::formats::part::schema::{ColumnKeys, FileLayout, reading_schema};
+use crate::formats::part::schema::{ColumnKeys, FileLayout};
 use crate::formats::part::stream_numbers;
 use crate::formats::part::summary::{StoredPiece, decode_pieces};
-use crate::formats::part::thrift::is_whole_struct;
 use crate::formats::part::write::PartFiles;
 use crate::formats::part::{INDEX_FILE, RECORDS_FILE};
 use crate::formats::shred::BodyKey;
@@ -27,12 +27,10 @@ use basics::{Disk, DiskFile, ErrorClass, OpenMode, error_chain};
 use bytes::{Buf, Bytes};
 use model::Stream;
 use parking_lot::Mutex;
-use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions};
+use parquet::arrow::arrow_reader::ArrowReaderMetadata;
 use parquet::errors::ParquetError;
-use parquet::file::metadata::RowGroupMetaData;
 use parquet::file::reader::{ChunkReader, Length};
 use std::collections::HashMap;
-use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock, Weak};
 use text_index::{LetterTrigrams, ShapeForms, ShapeIndex, ShapeList, WordSet};
@@ -53,12 +51,9 @@ pub struct Part {
 pub(crate) struct Contents {
     pub(crate) path: PathBuf,
     disk: Arc<dyn Disk>,
-    pub(crate) bytes: u64,
-    pub(crate) metadata: ArrowReaderMetadata,
-    pub(crate) checksums: ChunkChecksums,
+    pub(crate) file: FileFacts,
+    pub(crate) schema: FileSchema,
     pub(crate) file_layout: FileLayout,
-    /// For each column of the schema its leaves.
-    pub(crate) leaves: Vec<Range<usize>>,
     pub(crate) typed: Arc<[TypedKey]>,
     pub(crate) body: Arc<[BodyKey]>,
     pub(crate) streams: Arc<[Arc<Stream>]>,
@@ -71,6 +66,8 @@ pub(crate) struct Contents {
     /// The cache may hold this value, so a strong reference would form a cycle.
     cache: Weak<IndexCache>,
     index_damage: Arc<OnceLock<String>>,
+    chunk_table: CachedValue<ChunkTable>,
+    metadata: CachedValue<ArrowReaderMetadata>,
     shapes: CachedValue<ShapeIndex>,
     shape_list: CachedValue<ShapeList>,
     forms: CachedValue<Option<ShapeForms>>,
@@ -146,7 +143,7 @@ impl Part {
 
     /// The names of the columns of its Parquet file, in order.
     pub fn column_names(&self) -> Result<Vec<String>, PartError> {
-        Ok(self.contents()?.metadata.schema().fields().iter().map(|field| field.name().clone()).collect())
+        Ok(self.contents()?.schema.arrow.fields().iter().map(|field| field.name().clone()).collect())
     }
 
     /// The distinct streams of its records.
@@ -211,6 +208,7 @@ impl Part {
         let contents = self.contents()?;
         let letters = 2 * contents.groups.len() * LetterTrigrams::MEMORY_BYTES;
         let mut bytes = contents.memory_bytes() + self.files.index.bytes + letters as u64;
+        bytes += contents.chunk_table()?.memory_bytes();
         // An error in one section is recorded for maintenance; the others are still read.
         for group in 0..contents.groups.len() {
             drop(contents.message_words(group));
@@ -240,10 +238,8 @@ impl Part {
         let contents = self.contents()?;
         contents.index.verify()?;
         let file = OpenFile::default();
-        for (number, group) in contents.metadata.metadata().row_groups().iter().enumerate() {
-            for leaf in 0..group.num_columns() {
-                contents.read_chunk(&file, number, leaf)?;
-            }
+        for entry in contents.chunk_table()?.entries() {
+            contents.read_chunk(&file, entry)?;
         }
         Ok(())
     }
@@ -279,66 +275,29 @@ impl Part {
 
     /// How many records each row group has, by the records' own footer.
     pub(crate) fn record_counts(&self) -> Result<Vec<u32>, PartError> {
-        let (_, metadata) = self.read_metadata(&self.dir.join(RECORDS_FILE))?;
-        let counts = metadata.metadata().row_groups().iter().map(|group| checked_group_length(group.num_rows()));
+        let path = self.dir.join(RECORDS_FILE);
+        let metadata = Footer::read(&*self.disk, &path, self.files.records)?.metadata()?;
+        let counts = metadata.row_groups().iter().map(|group| checked_group_length(group.num_rows()));
         counts
             .collect::<Option<Vec<u32>>>()
-            .ok_or_else(|| PartError::malformed(&self.dir.join(RECORDS_FILE), "a row group has an impossible length"))
-    }
-
-    /// The length of the records file, and its footer, which is compared with the manifest.
-    fn read_metadata(&self, path: &Path) -> Result<(u64, ArrowReaderMetadata), PartError> {
-        let file = self.disk.open(path, OpenMode::Read).map_err(PartError::disk("open", path))?;
-        let facts = self.files.records;
-        let length = file.len().map_err(PartError::disk("measure", path))?;
-        if length != facts.bytes {
-            return Err(PartError::malformed(path, format!("it has {length} bytes, expected {}", facts.bytes)));
-        }
-        let (tail_at, tail) = read_footer(&*file, path, length)?;
-        check(path, "footer", tail_at, &tail, facts.tail_crc32c)?;
-        if !tail.split_last_chunk::<8>().is_some_and(|(footer, _)| is_whole_struct(footer)) {
-            return Err(PartError::malformed(path, "its footer is not a valid Parquet structure"));
-        }
-        let ranges = Ranges { file_bytes: length, ranges: vec![(tail_at, tail.into())] };
-        let options = ArrowReaderOptions::new().with_skip_arrow_metadata(true);
-        let metadata =
-            PartError::guard_parquet("read the footer of", path, || ArrowReaderMetadata::load(&ranges, options))?;
-        if !metadata.metadata().row_groups().iter().all(has_possible_positions) {
-            return Err(PartError::malformed(path, "a column chunk has a negative offset or length"));
-        }
-        let schema = reading_schema(metadata.schema(), FileLayout::new(&self.layout).first_typed());
-        let options = ArrowReaderOptions::new().with_schema(Arc::new(schema));
-        let metadata = ArrowReaderMetadata::try_new(metadata.metadata().clone(), options)
-            .map_err(PartError::parquet("read the footer of", path))?;
-        Ok((length, metadata))
+            .ok_or_else(|| PartError::malformed(&path, "a row group has an impossible length"))
     }
 
     fn read_contents(&self) -> Result<Contents, PartError> {
         let path = self.dir.join(RECORDS_FILE);
-        let (length, metadata) = self.read_metadata(&path)?;
+        let schema = Footer::read(&*self.disk, &path, self.files.records)?.schema(&self.layout)?;
         let file_layout = FileLayout::new(&self.layout);
-        let leaves = leaves(&metadata);
-        let group_count = metadata.metadata().num_row_groups();
-        let leaf_count = metadata.parquet_schema().num_columns();
-        let entries = metadata.metadata().file_metadata().key_value_metadata();
-        let entries = entries.map(Vec::as_slice).unwrap_or_default();
-        let checksums = ChunkChecksums::read(entries, group_count, leaf_count, &path)?;
-        let keys = metadata.schema().fields().get(file_layout.first_typed()..).and_then(ColumnKeys::from_fields);
+        let keys = schema.arrow.fields().get(file_layout.first_typed()..).and_then(ColumnKeys::from_fields);
         let ColumnKeys { typed, body } =
             keys.ok_or_else(|| PartError::malformed(&path, "its columns are not those of this signal"))?;
         let index = IndexReader::open(&self.disk, &self.dir.join(INDEX_FILE), self.files.index)?;
         let groups = group_facts::decode(&index.required(Section::Groups, 0)?)
             .ok_or_else(|| PartError::malformed(index.path(), "its list of row groups is truncated"))?;
-        let are_same = groups.len() == group_count
-            && groups
-                .iter()
-                .zip(metadata.metadata().row_groups())
-                .all(|(facts, group)| i64::from(facts.records) == group.num_rows() && facts.records > 0);
         if groups.iter().any(|facts| facts.records > GROUP_RECORDS_MAX) {
             return Err(PartError::malformed(index.path(), "a row group has more records than a reader accepts"));
         }
-        if !are_same {
-            return Err(PartError::malformed(index.path(), "its row groups do not match the records"));
+        if groups.iter().any(|facts| facts.records == 0) {
+            return Err(PartError::malformed(index.path(), "a row group has no records"));
         }
         let streams = stream_numbers::decode(&index.required(Section::Streams, 0)?)
             .map_err(|what| PartError::malformed(index.path(), what))?;
@@ -346,11 +305,9 @@ impl Part {
         Ok(Contents {
             path,
             disk: self.disk.clone(),
-            bytes: length,
-            metadata,
-            checksums,
+            file: self.files.records,
+            schema,
             file_layout,
-            leaves,
             typed: typed.into(),
             body: body.into(),
             streams: streams.into(),
@@ -361,6 +318,8 @@ impl Part {
             index,
             cache: Arc::downgrade(&self.cache),
             index_damage: self.index_damage.clone(),
+            chunk_table: CachedValue::default(),
+            metadata: CachedValue::default(),
             shapes: CachedValue::default(),
             shape_list: CachedValue::default(),
             forms: CachedValue::default(),
@@ -377,27 +336,6 @@ fn checked_group_length(rows: i64) -> Option<u32> {
     u32::try_from(rows).ok().filter(|rows| *rows <= GROUP_RECORDS_MAX)
 }
 
-/// False when a chunk's offset or length is negative, which the library cannot handle.
-pub(crate) fn has_possible_positions(group: &RowGroupMetaData) -> bool {
-    group.columns().iter().all(|column| {
-        let start = column.dictionary_page_offset().unwrap_or_else(|| column.data_page_offset());
-        start >= 0 && column.data_page_offset() >= 0 && column.compressed_size() >= 0
-    })
-}
-
-/// The footer of a records file and its offset. Its length is stored before the last four bytes.
-fn read_footer(file: &dyn DiskFile, path: &Path, length: u64) -> Result<(u64, Vec<u8>), PartError> {
-    let end = length.checked_sub(FOOTER_END_BYTES).map(|at| read_at(file, path, at, 8)).transpose()?;
-    let footer_bytes = end.map(|end| u64::from(number(&end, 0)) + FOOTER_END_BYTES);
-    match footer_bytes.and_then(|bytes| Some((length.checked_sub(bytes)?, usize::try_from(bytes).ok()?))) {
-        Some((at, bytes)) => Ok((at, read_at(file, path, at, bytes)?)),
-        None => Err(PartError::malformed(path, "its footer is longer than the file")),
-    }
-}
-
-/// A footer's length and Parquet's magic bytes.
-const FOOTER_END_BYTES: u64 = 8;
-
 /// Most cached key locations; beyond it, all are forgotten.
 const KEY_LOCATIONS_MAX: usize = 256;
 
@@ -407,27 +345,45 @@ impl Contents {
         self.cache.upgrade().unwrap_or_else(|| Arc::new(IndexCache::new(0)))
     }
 
+    /// Where its column chunks are.
+    pub(crate) fn chunk_table(&self) -> Result<Arc<ChunkTable>, PartError> {
+        self.chunk_table.get(&self.cache(), || {
+            let table = self.read_footer()?.chunk_table(&self.schema, &self.groups, self.file.bytes)?;
+            let bytes = table.memory_bytes();
+            Ok((table, bytes))
+        })
+    }
+
+    /// The footer in the form of the Parquet library. A caller that needs it for many row groups holds on to it.
+    pub(crate) fn metadata(&self) -> Result<Arc<ArrowReaderMetadata>, PartError> {
+        self.metadata.get_bulky(&self.cache(), || {
+            // This proves that the footer has the row groups and columns that callers ask for.
+            self.chunk_table()?;
+            let metadata = self.read_footer()?.reader_metadata(&self.schema)?;
+            let bytes = metadata.metadata().memory_size() as u64;
+            Ok((metadata, bytes))
+        })
+    }
+
+    fn read_footer(&self) -> Result<Footer<'_>, PartError> {
+        Footer::read(&*self.disk, &self.path, self.file)
+    }
+
     /// The bytes of a column chunk, checked.
-    pub(crate) fn read_chunk(&self, file: &OpenFile, group: usize, leaf: usize) -> Result<(u64, Bytes), PartError> {
-        let (start, length) = self.metadata.metadata().row_group(group).column(leaf).byte_range();
-        if start.checked_add(length).is_none_or(|end| end > self.bytes) {
-            return Err(PartError::malformed(&self.path, "a column chunk extends beyond the file"));
-        }
-        let length =
-            usize::try_from(length).map_err(|_| PartError::malformed(&self.path, "a column chunk is too long"))?;
-        let bytes = read_at(file.get(self)?, &self.path, start, length)?;
-        check(&self.path, "column chunk", start, &bytes, self.checksums.get(group, leaf))?;
-        Ok((start, bytes.into()))
+    pub(crate) fn read_chunk(&self, file: &OpenFile, entry: &ChunkEntry) -> Result<Bytes, PartError> {
+        let bytes = read_at(file.get(self)?, &self.path, entry.start, entry.bytes as usize)?;
+        check(&self.path, "column chunk", entry.start, &bytes, entry.crc32c)?;
+        Ok(bytes.into())
     }
 
     /// The words of a row group's messages that are in no shape; `None` when there are too many to be kept.
     pub(crate) fn message_words(&self, group: usize) -> Result<Arc<Option<WordSet>>, PartError> {
-        self.group_words[group].messages.get(&self.cache(), || self.read_words(Section::MessageWordSet, group))
+        self.group_words[group].messages.get_bulky(&self.cache(), || self.read_words(Section::MessageWordSet, group))
     }
 
     /// The words of a row group's attributes and ids; `None` when there are too many to be kept.
     pub(crate) fn value_words(&self, group: usize) -> Result<Arc<Option<WordSet>>, PartError> {
-        self.group_words[group].values.get(&self.cache(), || self.read_words(Section::ValueWordSet, group))
+        self.group_words[group].values.get_bulky(&self.cache(), || self.read_words(Section::ValueWordSet, group))
     }
 
     fn read_words(&self, section: Section, group: usize) -> Result<(Option<WordSet>, u64), PartError> {
@@ -439,12 +395,14 @@ impl Contents {
 
     /// The letters of a row group's variables.
     pub(crate) fn letters(&self, group: usize) -> Result<Arc<Option<LetterTrigrams>>, PartError> {
-        self.group_words[group].letters.get(&self.cache(), || self.read_letters(Section::Letters, group))
+        self.group_words[group].letters.get_bulky(&self.cache(), || self.read_letters(Section::Letters, group))
     }
 
     /// The letters of a row group's attributes.
     pub(crate) fn value_letters(&self, group: usize) -> Result<Arc<Option<LetterTrigrams>>, PartError> {
-        self.group_words[group].value_letters.get(&self.cache(), || self.read_letters(Section::ValueLetters, group))
+        self.group_words[group]
+            .value_letters
+            .get_bulky(&self.cache(), || self.read_letters(Section::ValueLetters, group))
     }
 
     fn read_letters(&self, section: Section, group: usize) -> Result<(Option<LetterTrigrams>, u64), PartError> {
@@ -489,7 +447,7 @@ impl Contents {
 
     /// The distinct shapes.
     pub(crate) fn shapes(&self) -> Result<Arc<ShapeIndex>, PartError> {
-        self.shapes.get(&self.cache(), || {
+        self.shapes.get_bulky(&self.cache(), || {
             let bytes = self.note_damage(self.index.required(Section::Shapes, 0))?;
             let length = bytes.len() as u64;
             Ok((self.stored(ShapeIndex::open(bytes))?, length))
@@ -498,7 +456,7 @@ impl Contents {
 
     /// The texts of the distinct shapes, unpacked.
     pub(crate) fn shape_list(&self) -> Result<Arc<ShapeList>, PartError> {
-        self.shape_list.get(&self.cache(), || {
+        self.shape_list.get_bulky(&self.cache(), || {
             let list = self.stored(self.shapes()?.unpack())?;
             let bytes = list.memory_bytes() as u64;
             Ok((list, bytes))
@@ -525,7 +483,7 @@ impl Contents {
 
     /// What the variables of each shape have in common. Older parts lack this.
     pub(crate) fn forms(&self) -> Result<Arc<Option<ShapeForms>>, PartError> {
-        self.forms.get(&self.cache(), || {
+        self.forms.get_bulky(&self.cache(), || {
             let Some(bytes) = self.note_damage(self.index.section(Section::VariableForms, 0))? else {
                 return Ok((None, 0));
             };
@@ -601,10 +559,9 @@ impl Contents {
 
     /// Its memory, without the cached sections of its index.
     fn memory_bytes(&self) -> u64 {
-        let metadata = self.metadata.metadata().memory_size();
         let groups = self.groups.len() * (size_of::<GroupFacts>() + size_of::<GroupWords>());
-        let streams = self.streams.len() * STREAM_BYTES;
-        (metadata + groups + streams + self.checksums.memory_bytes()) as u64
+        let streams: usize = self.streams.iter().map(|stream| stream_bytes(stream)).sum();
+        (self.schema.memory_bytes() + self.index.memory_bytes() + groups + streams) as u64
     }
 
     /// Adds the file's path to a decoding error.
@@ -645,22 +602,13 @@ impl OpenFile {
     }
 }
 
-/// For each column of the schema its leaves.
-pub(crate) fn leaves(metadata: &ArrowReaderMetadata) -> Vec<Range<usize>> {
-    let schema = metadata.parquet_schema();
-    let mut leaves: Vec<Range<usize>> = Vec::new();
-    for leaf in 0..schema.num_columns() {
-        let root = schema.get_column_root_idx(leaf);
-        match leaves.get_mut(root) {
-            Some(range) => range.end = leaf + 1,
-            None => leaves.push(leaf..leaf + 1),
-        }
-    }
-    leaves
+/// Estimates the memory of a stream.
+fn stream_bytes(stream: &Stream) -> usize {
+    size_of::<Stream>() + (1 + stream.resource.len() + stream.scope.len()) * ATTRIBUTE_BYTES
 }
 
-/// What a stream takes in memory, roughly: a resource has some ten attributes.
-const STREAM_BYTES: usize = 2 << 10;
+/// An attribute of a resource takes about this much memory, with its key and its value.
+const ATTRIBUTE_BYTES: usize = 144;
 
 /// Some bytes of a file, as the Parquet library reads them. It never reads others.
 pub(crate) struct Ranges {

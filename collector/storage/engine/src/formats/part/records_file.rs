@@ -14,7 +14,8 @@ use crate::formats::part::open::Ranges;
 use crate::formats::part::pack::form::Choice;
 use crate::formats::part::pack::{ColumnPacker, is_packed_by_hand, null_count};
 use crate::formats::part::thrift::list_in_struct;
-use arrow_array::{ArrayRef, UInt32Array, new_null_array};
+use crate::formats::shred::spread;
+use arrow_array::ArrayRef;
 use arrow_buffer::NullBuffer;
 use arrow_schema::{FieldRef, Schema, SchemaRef};
 use basics::{Disk, DiskFile, OpenMode};
@@ -182,7 +183,7 @@ impl RecordsWriter {
                     leaf += 1;
                 }
                 Column::Sparse(values, present) => {
-                    let column = spread(values, present)?;
+                    let column = spread(values, present);
                     let choice = self.choices[index].as_mut();
                     let chunk = self.packer.pack(&column, &self.leaves[leaf], &self.properties, choice)?;
                     group.append_column(&chunk.bytes, chunk.closed())?;
@@ -261,22 +262,6 @@ impl RecordsWriter {
         self.written += bytes.len() as u64;
         Ok(())
     }
-}
-
-/// The column that has these values, and nulls between them.
-fn spread(values: &ArrayRef, present: &NullBuffer) -> parquet::errors::Result<ArrayRef> {
-    assert_eq!(values.len() + present.null_count(), present.len(), "a record has one value at most");
-    if values.is_empty() {
-        return Ok(new_null_array(values.data_type(), present.len()));
-    }
-    if present.null_count() == 0 {
-        return Ok(values.clone());
-    }
-    let mut indexes = vec![0; present.len()];
-    for (row, index) in present.valid_indices().zip(0..) {
-        indexes[row] = index;
-    }
-    Ok(arrow_select::take::take(values, &UInt32Array::new(indexes.into(), Some(present.clone())), None)?)
 }
 
 /// Patches the footer to declare the type-defined order for doubles, and returns whether that succeeded.

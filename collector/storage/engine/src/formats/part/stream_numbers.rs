@@ -94,6 +94,23 @@ impl StreamNumbers {
     }
 }
 
+/// For records in [stream order](StreamNumbers::in_stream_order), the number of each one's service, counted from 0.
+pub(crate) fn service_numbers(batches: &[Arc<Batch>], rows: &[RowAt]) -> Vec<u32> {
+    let stream_indexes: Vec<&[u32]> = batches.iter().map(|batch| batch.stream_indexes()).collect();
+    let mut numbers = Vec::with_capacity(rows.len());
+    let mut number = 0;
+    let mut previous: Option<&Arc<Stream>> = None;
+    for at in rows {
+        let stream = &batches[at.batch()].streams()[stream_indexes[at.batch()][at.row()] as usize];
+        if previous.is_some_and(|previous| !Arc::ptr_eq(previous, stream) && previous.service() != stream.service()) {
+            number += 1;
+        }
+        previous = Some(stream);
+        numbers.push(number);
+    }
+    numbers
+}
+
 /// Converts a length to the width of the section's header.
 fn stored_length(length: usize) -> u32 {
     u32::try_from(length).expect("a part's streams are shorter than 4 GiB")

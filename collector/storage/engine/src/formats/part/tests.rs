@@ -172,7 +172,7 @@ fn a_damaged_column_says_so_and_reads_as_empty() {
     let samples: Vec<Sample> = (0..5).map(|sequence| sample(5, sequence)).collect();
     let part = write(&disk, &[Arc::new(batch(&samples))], TimeRange::ALL).unwrap();
     let group = part.groups().unwrap().remove(0);
-    let (start, _) = part.contents().unwrap().metadata.metadata().row_group(0).column(6).byte_range();
+    let start = part.contents().unwrap().chunk_table().unwrap().group(0)[6].start;
     disk.flip(&Path::new(DIR).join(RECORDS_FILE), start + 3, 1);
     let batch = Batch::stored(&layout(), group);
     assert_eq!(batch.times().len(), 5);
@@ -219,6 +219,11 @@ fn a_message_has_a_shape_and_its_words_are_known() {
     let mut shapes = Vec::new();
     contents.shapes().unwrap().for_each(&mut |_, shape| shapes.push(shape.to_owned())).unwrap();
     assert_eq!(shapes, ["disk full", "user \u{1a} left"]);
+}
+
+pub(crate) fn chunk_format(column: &parquet::file::metadata::ColumnChunkMetaData) -> chunk_pages::ChunkFormat {
+    let packing = chunk_pages::PagePacking::from_compression(column.compression());
+    chunk_pages::ChunkFormat::new(column.column_descr(), packing, usize::try_from(column.uncompressed_size()).unwrap())
 }
 
 /// The footer as others see it.

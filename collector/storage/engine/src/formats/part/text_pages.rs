@@ -7,7 +7,7 @@
 use crate::formats::part::chunk_pages::{Layout, PackedPage, PageKind};
 use crate::formats::part::column_values::{LENGTH_BYTES, plain_texts};
 use crate::formats::part::error::PartError;
-use crate::formats::part::flat_column::chunk_pages;
+use crate::formats::part::footer::ChunkEntry;
 use crate::formats::part::open::{Contents, OpenFile};
 use arrow_array::StringArray;
 use bytes::Bytes;
@@ -22,7 +22,7 @@ pub(crate) const MESSAGE_PAGE_RECORDS: usize = 1_024;
 pub(crate) struct TextPages {
     contents: Arc<Contents>,
     file: Arc<OpenFile>,
-    group: usize,
+    entry: ChunkEntry,
     leaf: usize,
     records: usize,
     chunk: OnceLock<Chunk>,
@@ -50,7 +50,7 @@ struct Chunk {
 impl std::fmt::Debug for TextPages {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let unpacked = self.pages.iter().filter(|page| page.get().is_some()).count();
-        out.debug_struct("TextPages").field("group", &self.group).field("unpacked", &unpacked).finish_non_exhaustive()
+        out.debug_struct("TextPages").field("chunk", &self.entry).field("unpacked", &unpacked).finish_non_exhaustive()
     }
 }
 
@@ -59,14 +59,14 @@ impl TextPages {
     pub(crate) fn new(
         contents: Arc<Contents>,
         file: Arc<OpenFile>,
-        group: usize,
+        entry: ChunkEntry,
         leaf: usize,
         records: usize,
     ) -> TextPages {
         let count = records.div_ceil(MESSAGE_PAGE_RECORDS);
         let pages = std::iter::repeat_with(OnceLock::new).take(count).collect();
         let passed = std::iter::repeat_with(AtomicBool::default).take(count).collect();
-        TextPages { contents, file, group, leaf, records, chunk: OnceLock::new(), pages, passed }
+        TextPages { contents, file, entry, leaf, records, chunk: OnceLock::new(), pages, passed }
     }
 
     /// The page that holds all of these records, and the number of its first record. `None` when no page does.
@@ -133,11 +133,11 @@ impl TextPages {
         if let Some(chunk) = self.chunk.get() {
             return Ok(chunk);
         }
-        let (_, bytes) = self.contents.read_chunk(&self.file, self.group, self.leaf)?;
-        let column = self.contents.metadata.metadata().row_group(self.group).column(self.leaf);
+        let bytes = self.contents.read_chunk(&self.file, &self.entry)?;
+        let format = self.contents.schema.chunk_format(self.leaf, &self.entry);
         let mut pages = Vec::with_capacity(self.pages.len());
-        if let Ok(mut found) = chunk_pages(&bytes, column)
-            && column.column_descr().max_def_level() == 0
+        if let Ok(mut found) = format.pages(&bytes)
+            && format.levels == (0, 0)
         {
             while let Ok(Some(page)) = found.next()
                 && page.kind == PageKind::Data

@@ -3,6 +3,7 @@
 use crate::formats::attributes::{Strings, downcast};
 use crate::formats::batch::Batch;
 use crate::formats::layout::{Layout, Storage};
+use crate::formats::part::stream_numbers::service_numbers;
 use crate::formats::part::write::RowAt;
 use crate::formats::text_numbers::TextNumbers;
 use arrow_array::{Array, FixedSizeBinaryArray, StringArray, UInt8Array};
@@ -57,27 +58,32 @@ impl LetteredShapes {
         LetteredShapes((0..forms.count()).map(|shape| varies_in(forms, letters, shape)).collect())
     }
 
-    /// Moves the records with such a shape, or without a shape, after the others. The order within both sets is
-    /// preserved, unless the layout groups its records by shape.
-    pub(crate) fn behind_others(&self, layout: &Layout, rows: Vec<RowAt>, words: &mut GroupWords) -> Vec<RowAt> {
+    /// Moves the records with such a shape, or without a shape, after the others. The order within both sets is preserved.
+    ///
+    /// A layout that groups its records by shape does both within each service, so that a service has few pages.
+    pub(crate) fn behind_others(
+        &self,
+        layout: &Layout,
+        batches: &[Arc<Batch>],
+        rows: Vec<RowAt>,
+        words: &mut GroupWords,
+    ) -> Vec<RowAt> {
         if words.shapes.is_empty() {
             return rows;
         }
-        let of_class = |class: bool| {
-            let pairs = rows.iter().zip(&words.shapes);
-            pairs.filter(move |(_, shape)| self.is_lettered(**shape) == class).map(|(row, shape)| (*row, *shape))
-        };
-        let mut pairs: Vec<(RowAt, u32)> = of_class(false).chain(of_class(true)).collect();
+        let shapes = &words.shapes;
+        let of_class = |class: bool| (0..rows.len()).filter(move |index| self.is_lettered(shapes[*index]) == class);
+        let mut order: Vec<usize> = of_class(false).chain(of_class(true)).collect();
         if layout.is_grouped_by_shape() {
-            pairs.sort_by_key(|(_, shape)| (self.is_lettered(*shape), *shape));
+            let services = service_numbers(batches, &rows);
+            order.sort_by_key(|index| (services[*index], self.is_lettered(shapes[*index]), shapes[*index]));
         }
-        let (rows, shapes) = pairs.into_iter().unzip();
-        words.shapes = shapes;
-        rows
+        words.shapes = order.iter().map(|index| words.shapes[*index]).collect();
+        order.iter().map(|index| rows[*index]).collect()
     }
 
     /// Whether the variables of a shape may have letters. Those of an unknown shape may.
-    fn is_lettered(&self, shape: u32) -> bool {
+    pub(super) fn is_lettered(&self, shape: u32) -> bool {
         self.0.get(shape as usize).copied().unwrap_or(true)
     }
 }

@@ -5,7 +5,7 @@ use crate::formats::batch::{Batch, KeyCounts, frequent};
 use crate::formats::layout::Layout;
 use crate::formats::name_set::NameSet;
 use crate::formats::overhang::Overhang;
-use crate::formats::part::clustering::{RecordSample, sampled, sort_by_service};
+use crate::formats::part::clustering::{FieldClasses, RecordSample, sampled, sort_by_service};
 use crate::formats::part::column_characters::ColumnCharacters;
 use crate::formats::part::error::PartError;
 use crate::formats::part::gather::{Gatherer, Group};
@@ -198,6 +198,7 @@ pub fn write_part(
         .collect();
     drop((rows, reader));
     let lettered = LetteredShapes::from_forms(table.forms());
+    let classes = is_clustered.then(|| FieldClasses::new(&table));
     if is_clustered {
         forget_rare_json_forms(&groups, &mut table);
     }
@@ -209,7 +210,10 @@ pub fn write_part(
     }
     let mut gatherer = Gatherer::new(layout);
     for (rows, mut words) in groups {
-        let rows = lettered.behind_others(layout, rows, &mut words);
+        let rows = match &classes {
+            Some(classes) => classes.group_rows(batches, &rows, &lettered, &mut words),
+            None => lettered.behind_others(layout, batches, rows, &mut words),
+        };
         for shape in words.shapes.iter_mut().filter(|shape| **shape != UNSHAPED) {
             *shape = sorted.final_number[*shape as usize];
         }

@@ -17,6 +17,9 @@ use std::cmp::Reverse;
 use std::collections::{HashMap, HashSet};
 use xxhash_rust::xxh3::xxh3_64;
 
+/// The shared columns of the head for each of [`KINDS`]. A column without values takes no memory there.
+const HEAD_SHARED_COLUMNS: [usize; KINDS.len()] = [40, 8, 20, 12, 8];
+
 /// The fields of some lines.
 #[derive(Debug, Default)]
 pub(crate) struct LineSample {
@@ -80,6 +83,16 @@ impl LineSample {
             }
         }
         keys.truncate(BODY_COLUMNS_MAX);
+        keys
+    }
+
+    /// The columns for all batches of a head. Later lines may have any fields, so the other columns are all shared.
+    pub(crate) fn head_columns(&self) -> Vec<BodyKey> {
+        let mut keys = self.named_columns();
+        keys.truncate(BODY_COLUMNS_MAX - HEAD_SHARED_COLUMNS.iter().sum::<usize>());
+        for (kind, count) in KINDS.into_iter().zip(HEAD_SHARED_COLUMNS) {
+            keys.extend((0..count).map(|number| BodyKey { name: BodyName::Shared(number), kind }));
+        }
         keys
     }
 

@@ -1,4 +1,4 @@
-//! Shreds the lines of one row group.
+//! Shreds the lines of one row group, or of a batch of the head.
 //!
 //! A line without any of its values is its *outline*. Few outlines serve millions of lines, so paths are worked out and
 //! looked up once for each outline.
@@ -8,9 +8,9 @@ use super::leaves::{Leaf, LinePaths, find_leaves, has_unlisted_fields, write_out
 use super::references::ReferencedColumns;
 use super::skeleton::{Placeholder, Skeleton};
 use crate::formats::name_set::NameSet;
-use crate::limits::{LISTED_NAMES_MAX, OUTLINE_BYTES_MAX, SKELETON_DICTIONARY_BYTES_MAX};
+use crate::limits::{HEAD_OUTLINE_BYTES_MAX, LISTED_NAMES_MAX, OUTLINE_BYTES_MAX, SKELETON_DICTIONARY_BYTES_MAX};
 use arrow_array::builder::{ArrayBuilder, BooleanBuilder, Float64Builder, Int32Builder, Int64Builder, StringBuilder};
-use arrow_array::{Array, ArrayRef, DictionaryArray, StringArray};
+use arrow_array::{Array, ArrayRef, DictionaryArray, StringArray, UInt32Array, new_null_array};
 use arrow_buffer::bit_util::set_bit;
 use arrow_buffer::{BooleanBuffer, MutableBuffer, NullBuffer};
 use basics::TextHash;
@@ -46,10 +46,57 @@ impl<'a> Bodies<'a> {
     }
 }
 
-/// Moves the values of these keys into columns.
-pub(crate) fn shred(bodies: Bodies<'_>, keys: &[BodyKey], mut referenced: ReferencedColumns<'_>) -> ShreddedColumns {
+/// Moves the values of these keys into the columns of a row group.
+pub(crate) fn shred(bodies: Bodies<'_>, keys: &[BodyKey], referenced: ReferencedColumns<'_>) -> ShreddedColumns {
+    Shredder::new(keys.into(), Target::RowGroup).shred(bodies, Some(referenced))
+}
+
+/// Shreds lines into the columns of some keys. It remembers recent outlines from one call to the next.
+#[derive(Debug)]
+pub(crate) struct Shredder {
+    keys: Arc<[BodyKey]>,
+    outlines: Outlines,
+}
+
+/// Where shredded lines go.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Target {
+    RowGroup,
+    Head,
+}
+
+impl Shredder {
+    pub(crate) fn for_head(keys: Arc<[BodyKey]>) -> Shredder {
+        Shredder::new(keys, Target::Head)
+    }
+
+    fn new(keys: Arc<[BodyKey]>, target: Target) -> Shredder {
+        Shredder { outlines: Outlines::new(&keys, target), keys }
+    }
+
+    pub(crate) fn keys(&self) -> &Arc<[BodyKey]> {
+        &self.keys
+    }
+
+    /// The memory that it holds between calls.
+    pub(crate) fn memory_bytes(&self) -> u64 {
+        (self.outlines.known_bytes + self.outlines.outline.capacity() + self.outlines.skeleton.text.capacity()) as u64
+    }
+
+    /// Moves the values into columns. Without `referenced`, no string gets a reference.
+    pub(crate) fn shred(&mut self, bodies: Bodies<'_>, referenced: Option<ReferencedColumns<'_>>) -> ShreddedColumns {
+        self.outlines.begin();
+        shred_lines(bodies, &self.keys, &mut self.outlines, referenced)
+    }
+}
+
+fn shred_lines(
+    bodies: Bodies<'_>,
+    keys: &[BodyKey],
+    outlines: &mut Outlines,
+    mut referenced: Option<ReferencedColumns<'_>>,
+) -> ShreddedColumns {
     let records = bodies.texts.len();
-    let mut outlines = Outlines::new(keys);
     let mut builders: Vec<Builder> = keys.iter().map(|key| Builder::new(key.kind)).collect();
     let mut kept = StringBuilder::with_capacity(records, 0);
     let mut codes = Int32Builder::with_capacity(records);
@@ -66,7 +113,7 @@ pub(crate) fn shred(bodies: Bodies<'_>, keys: &[BodyKey], mut referenced: Refere
         let (code, columns) = outlines.plan(line, &leaves);
         for (leaf, column) in leaves.iter().zip(columns) {
             if let Some(column) = column {
-                builders[usize::from(*column)].push(row, &line[leaf.bytes.clone()], leaf.bits, &mut referenced);
+                builders[usize::from(*column)].push(row, &line[leaf.bytes.clone()], leaf.bits, referenced.as_mut());
                 set_bit(&mut present[usize::from(*column)], row);
             }
         }
@@ -94,16 +141,23 @@ pub(crate) fn shred(bodies: Bodies<'_>, keys: &[BodyKey], mut referenced: Refere
         skeletons,
         columns: values.into_iter().zip(present).collect(),
         spellings,
-        other_paths: outlines.other_paths,
+        other_paths: std::mem::replace(&mut outlines.other_paths, NameSet::EMPTY),
     }
 }
 
 /// The code of the empty skeleton, for lines that have no value in a column.
 const KEPT: i32 = 0;
+/// A plan holds about this much for each leaf: its column, and the hash of its path.
+const LEAF_BYTES: usize = 8;
 
-/// The recent outlines, and all skeletons.
-struct Outlines<'k> {
-    columns: HashMap<(&'k str, BodyKind), u8, TextHash>,
+/// The recent outlines, and the skeletons of the current call.
+#[derive(Debug)]
+struct Outlines {
+    target: Target,
+    /// Counts the calls.
+    call: u64,
+    /// The named columns of each path, by type.
+    columns: HashMap<Box<str>, [Option<u8>; KINDS.len()], TextHash>,
     /// By type.
     shared: [SharedColumns; KINDS.len()],
     other_paths: NameSet,
@@ -118,7 +172,7 @@ struct Outlines<'k> {
 }
 
 /// The shared columns of one type.
-#[derive(Default)]
+#[derive(Debug, Default)]
 struct SharedColumns {
     columns: Vec<u8>,
     /// Numbers the paths in order of appearance.
@@ -126,6 +180,11 @@ struct SharedColumns {
 }
 
 impl SharedColumns {
+    /// The first column whose bit in `taken` is not set. So a batch of the head fills few columns.
+    fn first_free(&self, taken: u128) -> Option<u8> {
+        self.columns.iter().copied().find(|column| taken >> column & 1 == 0)
+    }
+
     /// Chooses a column whose bit in `taken` is not set.
     ///
     /// Paths take turns, and each keeps its column where it can. So a column mixes few paths, which compresses better.
@@ -141,27 +200,32 @@ impl SharedColumns {
 }
 
 /// What is done with the lines of one outline.
+#[derive(Debug)]
 struct Plan {
     /// By leaf.
     columns: Vec<Option<u8>>,
-    /// The code of their skeleton, if they all have the same.
+    /// The paths that get no named column.
+    other_paths: NameSet,
+    /// The last call that had such a line.
+    call: u64,
+    /// The code of their skeleton in that call, if they all have the same.
     code: Option<i32>,
 }
 
-impl<'k> Outlines<'k> {
-    fn new(keys: &'k [BodyKey]) -> Outlines<'k> {
-        let mut formats = StringBuilder::new();
-        formats.append_value("");
-        let mut columns = HashMap::default();
+impl Outlines {
+    fn new(keys: &[BodyKey], target: Target) -> Outlines {
+        let mut columns: HashMap<Box<str>, [Option<u8>; KINDS.len()], TextHash> = HashMap::default();
         let mut shared: [SharedColumns; KINDS.len()] = Default::default();
         for (key, number) in keys.iter().zip(0..) {
             if let Some(path) = key.path() {
-                columns.insert((path, key.kind), number);
+                columns.entry(path.into()).or_default()[key.kind as usize] = Some(number);
             } else {
                 shared[key.kind as usize].columns.push(number);
             }
         }
         Outlines {
+            target,
+            call: 0,
             columns,
             shared,
             other_paths: NameSet::EMPTY,
@@ -170,8 +234,14 @@ impl<'k> Outlines<'k> {
             plans: Vec::new(),
             outline: Vec::new(),
             skeleton: Skeleton::default(),
-            formats,
+            formats: StringBuilder::new(),
         }
+    }
+
+    /// Begins a call, whose first skeleton is that of [`KEPT`].
+    fn begin(&mut self) {
+        self.call += 1;
+        self.formats.append_value("");
     }
 
     /// The code of a line's skeleton, and the column of each leaf.
@@ -179,6 +249,11 @@ impl<'k> Outlines<'k> {
         write_outline(line, leaves, &mut self.outline);
         let index = self.known.get(&self.outline).copied().unwrap_or_else(|| self.add_plan(line, leaves));
         let plan = &mut self.plans[index];
+        if plan.call != self.call {
+            plan.call = self.call;
+            plan.code = plan.columns.iter().all(Option::is_none).then_some(KEPT);
+            self.other_paths.add_all(&plan.other_paths);
+        }
         if let Some(code) = plan.code {
             return (code, &plan.columns);
         }
@@ -204,42 +279,61 @@ impl<'k> Outlines<'k> {
     fn add_plan(&mut self, line: &str, leaves: &[Leaf]) -> usize {
         // Keys that contain ids give each line a new outline, so the cache is bounded. Codes that were already assigned
         // stay valid, because the skeletons are kept.
-        if self.known_bytes > OUTLINE_BYTES_MAX {
+        let bytes_max = if self.target == Target::Head { HEAD_OUTLINE_BYTES_MAX } else { OUTLINE_BYTES_MAX };
+        if self.known_bytes > bytes_max {
             (self.known, self.plans, self.known_bytes) = Default::default();
         }
-        let columns = self.choose_columns(line, leaves);
-        self.known_bytes += self.outline.len() + 2 * size_of::<Plan>();
+        let plan = self.new_plan(line, leaves);
+        self.known_bytes += self.outline.len() + 2 * size_of::<Plan>() + LEAF_BYTES * leaves.len();
         self.known.insert(self.outline.clone(), self.plans.len());
-        self.plans.push(Plan { code: columns.iter().all(Option::is_none).then_some(KEPT), columns });
+        self.plans.push(plan);
         self.plans.len() - 1
     }
 
-    /// Returns the column of each leaf, and lists the paths that get no named one.
-    fn choose_columns(&mut self, line: &str, leaves: &[Leaf]) -> Vec<Option<u8>> {
-        if has_unlisted_fields(line, leaves) {
-            self.other_paths = NameSet::ANY;
-        }
+    /// Chooses the column of each leaf, and lists the paths that get no named one.
+    fn new_plan(&mut self, line: &str, leaves: &[Leaf]) -> Plan {
+        let mut other_paths = if has_unlisted_fields(line, leaves) { NameSet::ANY } else { NameSet::EMPTY };
         let paths = LinePaths::new(line, leaves);
         for object in &paths.objects {
-            self.other_paths.add(object);
+            other_paths.add(object);
         }
         let mut columns = vec![None; leaves.len()];
         let mut taken = 0;
         for ((path, leaf), column) in paths.leaves.into_iter().zip(leaves).zip(&mut columns) {
             let Some(path) = path else { continue };
             if leaf.kind == Some(BodyKind::Json) {
-                self.other_paths.add_container(&path.text);
+                other_paths.add_container(&path.text);
             }
             let kind = if path.is_unique { leaf.kind } else { None };
-            *column = kind.and_then(|kind| self.columns.get(&(&*path.text, kind)).copied());
+            *column = kind.and_then(|kind| self.columns.get(&*path.text)?[kind as usize]);
             if column.is_none() {
-                self.other_paths.add(&path.text);
-                *column = kind.and_then(|kind| self.shared[kind as usize].choose(path.text, taken));
+                other_paths.add(&path.text);
+                *column = kind.and_then(|kind| match self.target {
+                    Target::RowGroup => self.shared[kind as usize].choose(path.text, taken),
+                    Target::Head => self.shared[kind as usize].first_free(taken),
+                });
                 taken |= column.map_or(0, |column| 1 << column);
             }
         }
-        columns
+        Plan { columns, other_paths, call: 0, code: None }
     }
+}
+
+/// The column that has these values, and nulls between them.
+pub(crate) fn spread(values: &ArrayRef, present: &NullBuffer) -> ArrayRef {
+    assert_eq!(values.len() + present.null_count(), present.len(), "a record has one value at most");
+    if values.is_empty() {
+        return new_null_array(values.data_type(), present.len());
+    }
+    if present.null_count() == 0 {
+        return values.clone();
+    }
+    let mut indexes = vec![0; present.len()];
+    for (row, index) in present.valid_indices().zip(0..) {
+        indexes[row] = index;
+    }
+    let indexes = UInt32Array::new(indexes.into(), Some(present.clone()));
+    arrow_select::take::take(values, &indexes, None).expect("each index has a value")
 }
 
 /// Collects the values of one key.
@@ -267,10 +361,10 @@ impl Builder {
     }
 
     #[inline]
-    fn push(&mut self, row: usize, mut text: &str, bits: u64, referenced: &mut ReferencedColumns<'_>) {
+    fn push(&mut self, row: usize, mut text: &str, bits: u64, referenced: Option<&mut ReferencedColumns<'_>>) {
         match self {
             Builder::Str(builder, spelling) => {
-                if let Some((reference, rest)) = referenced.shorten(row, text) {
+                if let Some((reference, rest)) = referenced.and_then(|referenced| referenced.shorten(row, text)) {
                     builder.write_str(reference).expect("writing to memory does not fail");
                     text = rest;
                     *spelling = Spelling::Referring.max(*spelling);

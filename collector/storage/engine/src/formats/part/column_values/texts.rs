@@ -8,7 +8,6 @@ use crate::formats::part::thrift::Unfamiliar;
 use arrow_array::types::{ByteArrayType, Int32Type};
 use arrow_array::{ArrayRef, DictionaryArray, GenericByteArray, PrimitiveArray, StringArray};
 use arrow_buffer::{Buffer, NullBuffer, OffsetBuffer, ScalarBuffer};
-use std::collections::HashMap;
 use std::sync::Arc;
 
 /// Concatenated texts.
@@ -32,6 +31,16 @@ impl JoinedTexts {
     fn push(&mut self, text: &[u8]) -> Result<(), Unfamiliar> {
         self.bytes.extend_from_slice(text);
         self.ends.push(i32::try_from(self.bytes.len()).map_err(|_| Unfamiliar)?);
+        Ok(())
+    }
+
+    #[inline]
+    fn push_repeated(&mut self, text: &[u8], count: usize) -> Result<(), Unfamiliar> {
+        if !text.is_empty() {
+            return (0..count).try_for_each(|_| self.push(text));
+        }
+        // Several columns are empty in all records of most senders.
+        self.ends.resize(self.ends.len() + count, self.ends[self.len()]);
         Ok(())
     }
 
@@ -99,7 +108,7 @@ impl<T: ByteArrayType<Offset = i32>> Gather for Texts<T> {
     fn take(&mut self, values: &PageValues<'_>, rows: Rows<'_>) -> Result<(), Unfamiliar> {
         self.nulls.take(self.texts.len(), values.nulls.as_ref(), rows);
         if values.there == 0 {
-            return (0..rows.len()).try_for_each(|_| self.texts.push(&[]));
+            return self.texts.push_repeated(&[], rows.len());
         }
         match (values.page.layout, rows.only) {
             (Layout::Plain, None) => self.texts.push_plain(values.bytes, rows.count, values.nulls.as_ref()),
@@ -140,6 +149,10 @@ impl<T: ByteArrayType<Offset = i32>> Gather for Texts<T> {
                         self.texts.push(text.unwrap_or_default())
                     });
                 }
+                if values.nulls.is_none() {
+                    let mut runs = numbers.chunk_by(|current, next| current == next);
+                    return runs.try_for_each(|run| self.texts.push_repeated(distinct.get(run.first())?, run.len()));
+                }
                 let mut numbers = numbers.iter();
                 for row in 0..rows.count {
                     let is_there = values.nulls.as_ref().is_none_or(|nulls| nulls.is_valid(row));
@@ -163,8 +176,8 @@ pub(super) struct DistinctTexts {
     known: Option<StringArray>,
     /// Only the wanted texts, when few records are read.
     distinct: Option<JoinedTexts>,
-    /// Maps dictionary indexes to indexes into those texts.
-    picked: HashMap<i32, i32>,
+    /// For each entry of the dictionary, its index into those texts.
+    picked: Vec<Option<i32>>,
     positions: Vec<i32>,
     nulls: Nulls,
 }
@@ -196,22 +209,19 @@ impl Gather for DistinctTexts {
         };
         let texts = dictionary.texts()?;
         let distinct = self.distinct.get_or_insert_default();
+        self.picked.resize(texts.starts.len(), None);
         for index in values.positions(rows, only) {
             let Some(index) = index else {
                 self.positions.push(0);
                 continue;
             };
-            let number = numbers.get(index).ok_or(Unfamiliar)?;
-            let index = match self.picked.get(number) {
-                Some(index) => *index,
-                None => {
-                    let index = i32::try_from(distinct.len()).map_err(|_| Unfamiliar)?;
-                    distinct.push(texts.get(Some(number))?)?;
-                    self.picked.insert(*number, index);
-                    index
-                }
-            };
-            self.positions.push(index);
+            let number = numbers.get(index);
+            let picked = self.picked.get_mut(to_index(number)?).ok_or(Unfamiliar)?;
+            if picked.is_none() {
+                *picked = Some(i32::try_from(distinct.len()).map_err(|_| Unfamiliar)?);
+                distinct.push(texts.get(number)?)?;
+            }
+            self.positions.extend(*picked);
         }
         Ok(())
     }

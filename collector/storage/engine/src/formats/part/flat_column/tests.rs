@@ -1,10 +1,11 @@
 use super::*;
 use crate::formats::attributes::TypedKey;
 use crate::formats::part::column_values::plain_texts;
+use crate::formats::part::footer::leaves;
 use crate::formats::part::list_column::ListColumn;
-use crate::formats::part::open::leaves;
 use crate::formats::part::records_file::RecordsWriter;
 use crate::formats::part::schema::{ColumnKeys, FileLayout, arrow_schema, properties, reading_schema};
+use crate::formats::part::tests::chunk_format;
 use crate::{Layout as Columns, Message, OwnColumn, Storage};
 use arrow_array::types::{Int32Type, Utf8Type};
 use arrow_array::{
@@ -19,7 +20,9 @@ use bytes::Bytes;
 use model::ValueKind;
 use parquet::arrow::ArrowWriter;
 use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions, ParquetRecordBatchReaderBuilder};
+use parquet::basic::Compression;
 use parquet::basic::Encoding;
+use parquet::file::metadata::ColumnChunkMetaData;
 use parquet::file::properties::WriterProperties;
 use parquet::file::statistics::Statistics;
 use parquet::schema::types::ColumnPath;
@@ -126,10 +129,12 @@ fn read(
     only: Option<&[usize]>,
 ) -> Result<ArrayRef, Unfamiliar> {
     let data_type = metadata.schema().field(root).data_type();
-    let columns = leaves(metadata)[root].clone().map(|leaf| metadata.metadata().row_group(0).column(leaf));
-    let leaves: Vec<(&[u8], &ColumnChunkMetaData)> = columns.map(|column| (chunk(bytes, column), column)).collect();
+    let columns =
+        leaves(metadata.parquet_schema())[root].clone().map(|leaf| metadata.metadata().row_group(0).column(leaf));
+    let leaves: Vec<(&[u8], ChunkFormat)> =
+        columns.map(|column| (chunk(bytes, column), chunk_format(column))).collect();
     match leaves.as_slice() {
-        [(chunk, column)] => FlatColumn { chunk, column, data_type, records, only }.read(None),
+        &[(chunk, format)] => FlatColumn { chunk, format, data_type, records, only }.read(None),
         leaves => ListColumn { leaves, data_type, records, only }.read(),
     }
 }
@@ -234,9 +239,9 @@ proptest! {
             prop_assert_eq!(&found, &take(expected.column(root), &positions, None).unwrap(), "{}", field.name());
         }
         let root = metadata.schema().index_of("str:k").unwrap();
-        let column = metadata.metadata().row_group(0).column(leaves(&metadata)[root].start);
+        let column = metadata.metadata().row_group(0).column(leaves(metadata.parquet_schema())[root].start);
         let data_type = metadata.schema().field(root).data_type();
-        let flat = FlatColumn { chunk: chunk(&bytes, column), column, data_type, records: records.len(), only: None };
+        let flat = FlatColumn { chunk: chunk(&bytes, column), format: chunk_format(column), data_type, records: records.len(), only: None };
         let distinct = flat.distinct().unwrap();
         let found = flat.read(distinct.as_ref()).unwrap();
         prop_assert_eq!(&found, expected.column(root));
@@ -256,7 +261,7 @@ proptest! {
         let (bytes, metadata) = write_in_pages(&batch, page_records, Writer::ByHand);
         let mut bytes = bytes.to_vec();
         let groups = metadata.metadata().row_group(0);
-        for leaf in leaves(&metadata)[root].clone() {
+        for leaf in leaves(metadata.parquet_schema())[root].clone() {
             let (start, length) = groups.column(leaf).byte_range();
             let start = usize::try_from(start).unwrap();
             let length = usize::try_from(length).unwrap();
@@ -290,12 +295,18 @@ fn only_pages_with_wanted_records_are_unpacked() {
     let batch = batch(&records);
     let (bytes, metadata) = file(&batch);
     let root = metadata.schema().index_of("text").unwrap();
-    let column = metadata.metadata().row_group(0).column(leaves(&metadata)[root].start);
+    let column = metadata.metadata().row_group(0).column(leaves(metadata.parquet_schema())[root].start);
     let mut chunk = chunk(&bytes, column).to_vec();
     // The last page is damaged, but is not requested.
     let end = chunk.len() - 8;
     chunk[end..].fill(0xff);
-    let flat = FlatColumn { chunk: &chunk, column, data_type: &DataType::Utf8, records: records.len(), only: None };
+    let flat = FlatColumn {
+        chunk: &chunk,
+        format: chunk_format(column),
+        data_type: &DataType::Utf8,
+        records: records.len(),
+        only: None,
+    };
     assert!(flat.read(None).is_err());
     let found = FlatColumn { only: Some(&[0, 1_023, 1_024, 3_000]), ..flat }.read(None).unwrap();
     let found = found.as_any().downcast_ref::<StringArray>().unwrap().clone();
@@ -321,11 +332,17 @@ fn what_is_not_written_here_is_unfamiliar() {
     let batch = batch(&[Record { number: 1, text: "one".to_owned(), optional: None }]);
     let (bytes, metadata) = file(&batch);
     let column = metadata.metadata().row_group(0).column(0);
-    let flat = FlatColumn { chunk: chunk(&bytes, column), column, data_type: &DataType::Utf8, records: 1, only: None };
+    let flat = FlatColumn {
+        chunk: chunk(&bytes, column),
+        format: chunk_format(column),
+        data_type: &DataType::Utf8,
+        records: 1,
+        only: None,
+    };
     assert_eq!(flat.read(None).unwrap_err(), Unfamiliar);
     assert_eq!(FlatColumn { records: 2, ..flat }.read(None).unwrap_err(), Unfamiliar);
     let snappy = column.clone().into_builder().set_compression(Compression::SNAPPY).build().unwrap();
-    assert_eq!(FlatColumn { column: &snappy, ..flat }.read(None).unwrap_err(), Unfamiliar);
+    assert_eq!(FlatColumn { format: chunk_format(&snappy), ..flat }.read(None).unwrap_err(), Unfamiliar);
 }
 
 /// A column that does not match its name is reported when it is read in full.
@@ -338,10 +355,10 @@ fn distinct_strings_are_those_of_columns_of_strings_alone() {
     let (bytes, metadata) = file(&batch);
     let distinct = |name: &str| {
         let root = metadata.schema().index_of(name).unwrap();
-        let column = metadata.metadata().row_group(0).column(leaves(&metadata)[root].start);
+        let column = metadata.metadata().row_group(0).column(leaves(metadata.parquet_schema())[root].start);
         let chunk = chunk(&bytes, column);
         let records = records.len();
-        FlatColumn { chunk, column, data_type: &DataType::Utf8, records, only: None }.distinct()
+        FlatColumn { chunk, format: chunk_format(column), data_type: &DataType::Utf8, records, only: None }.distinct()
     };
     assert_eq!(distinct("str:k").unwrap().unwrap(), StringArray::from(vec!["0", "1", "2"]));
     assert_eq!(distinct("int:k").unwrap_err(), Unfamiliar);
@@ -359,7 +376,7 @@ fn what_outgrows_a_dictionary_is_packed_by_hand_without_one() {
     let properties = properties(&columns(), &typed(), 3).into_builder().set_dictionary_page_size_limit(8).build();
     let (bytes, metadata) = file_with(&batch, properties, Writer::ByHand);
     for (root, field) in metadata.schema().fields().iter().enumerate().filter(|(_, field)| field.name() != "rest") {
-        let column = metadata.metadata().row_group(0).column(leaves(&metadata)[root].start);
+        let column = metadata.metadata().row_group(0).column(leaves(metadata.parquet_schema())[root].start);
         let is_distinct = matches!(batch.column(root).data_type(), DataType::Dictionary(..));
         assert_eq!(column.dictionary_page_offset().is_some(), is_distinct, "{}", field.name());
         let found = read(&bytes, &metadata, root, records.len(), None).unwrap();
@@ -451,9 +468,15 @@ fn a_dictionary_that_was_given_up_is_left_to_the_library() {
     let properties = properties(&columns(), &typed(), 3).into_builder().set_dictionary_page_size_limit(512);
     let (bytes, metadata) = file_with(&batch, properties.set_write_batch_size(64).build(), Writer::Library);
     let root = metadata.schema().index_of("str:k").unwrap();
-    let column = metadata.metadata().row_group(0).column(leaves(&metadata)[root].start);
+    let column = metadata.metadata().row_group(0).column(leaves(metadata.parquet_schema())[root].start);
     let data_type = metadata.schema().field(root).data_type();
-    let flat = FlatColumn { chunk: chunk(&bytes, column), column, data_type, records: records.len(), only: None };
+    let flat = FlatColumn {
+        chunk: chunk(&bytes, column),
+        format: chunk_format(column),
+        data_type,
+        records: records.len(),
+        only: None,
+    };
     assert_eq!(flat.distinct().unwrap(), None);
     assert_eq!(flat.read(None).unwrap_err(), Unfamiliar);
 }

@@ -113,3 +113,29 @@ fn an_error_is_handed_on_and_not_kept() {
     assert_eq!(kept.get(&cache, || Err("no")), Err("no"));
     assert_eq!(kept.get(&cache, || Ok::<_, &str>((5, 1))).as_deref(), Ok(&5));
 }
+
+#[test]
+fn a_pass_over_bulky_values_evicts_no_small_one() {
+    let reader = CountingReader::new(100, 7);
+    for _ in 0..3 {
+        for number in 0..7 {
+            reader.get(number);
+        }
+        let word_sets: Vec<CachedValue<()>> = (0..50).map(|_| CachedValue::default()).collect();
+        for set in &word_sets {
+            set.get_bulky(&reader.cache, || Ok::<_, ()>(((), 10))).unwrap();
+        }
+    }
+    assert_eq!(reader.reads.get(), 7);
+}
+
+#[test]
+fn small_values_leave_a_quarter_to_bulky_ones() {
+    let reader = CountingReader::new(100, 50);
+    let word_set = CachedValue::default();
+    word_set.get_bulky(&reader.cache, || Ok::<_, ()>(((), 25))).unwrap();
+    for number in 0..50 {
+        reader.get(number);
+    }
+    assert!(word_set.get_bulky(&reader.cache, || Err("read again")).is_ok());
+}

@@ -3,6 +3,7 @@ use crate::formats::batch::typed_field;
 use crate::formats::part::flat_column::FlatColumn;
 use crate::formats::part::records_file::RecordsWriter;
 use crate::formats::part::schema::properties;
+use crate::formats::part::tests::chunk_format;
 use crate::{Layout, tests::new_layout};
 use arrow_array::{Array, ArrayRef, StringArray};
 use arrow_schema::{DataType, Field, Schema};
@@ -41,7 +42,7 @@ fn varied_strings_are_written_one_by_one_and_others_as_distinct_ones() {
     let metadata = ArrowReaderMetadata::load(&bytes, ArrowReaderOptions::new().with_skip_arrow_metadata(true)).unwrap();
     let read = ParquetRecordBatchReaderBuilder::new_with_metadata(bytes.clone(), metadata.clone());
     let read = read.with_batch_size(records).build().unwrap().next().unwrap().unwrap();
-    let leaves = crate::formats::part::open::leaves(&metadata);
+    let leaves = crate::formats::part::footer::leaves(metadata.parquet_schema());
     for (root, has_dictionary) in [(0, true), (1, false)] {
         let column = metadata.metadata().row_group(0).column(leaves[root].start);
         assert_eq!(column.dictionary_page_offset().is_some(), has_dictionary);
@@ -49,7 +50,7 @@ fn varied_strings_are_written_one_by_one_and_others_as_distinct_ones() {
         let (start, length) = column.byte_range();
         let chunk = &bytes[usize::try_from(start).unwrap()..][..usize::try_from(length).unwrap()];
         let distinct = DataType::Dictionary(Box::new(DataType::Int32), Box::new(DataType::Utf8));
-        let flat = FlatColumn { chunk, column, data_type: &distinct, records, only: None };
+        let flat = FlatColumn { chunk, format: chunk_format(column), data_type: &distinct, records, only: None };
         let found = flat.read(None).unwrap();
         assert_eq!(matches!(found.data_type(), DataType::Dictionary(..)), has_dictionary);
         let text = |column: &ArrayRef, row| crate::Strings::from_column(&**column).value(row).to_owned();

@@ -2,6 +2,7 @@ use super::*;
 use crate::formats::part::flat_column::FlatColumn;
 use crate::formats::part::pack::ColumnPacker;
 use crate::formats::part::records_file::PackedChunk;
+use crate::formats::part::tests::chunk_format;
 use arrow_array::cast::AsArray;
 use arrow_array::{Array, ArrayRef, FixedSizeBinaryArray, Float64Array, Int64Array, StringArray, UInt64Array};
 use arrow_schema::{Field, Schema};
@@ -57,7 +58,13 @@ fn by_library(chunk: &PackedChunk, column: &ArrayRef) -> ArrayRef {
 fn flat<'a>(chunk: &'a PackedChunk, column: &'a ArrayRef) -> FlatColumn<'a> {
     let data_type = column.data_type();
     let records = column.len();
-    FlatColumn { chunk: &chunk.bytes.ranges[0].1, column: &chunk.metadata, data_type, records, only: None }
+    FlatColumn {
+        chunk: &chunk.bytes.ranges[0].1,
+        format: chunk_format(&chunk.metadata),
+        data_type,
+        records,
+        only: None,
+    }
 }
 
 /// Both readers return every bit of the column, and ours also some of its records.

@@ -6,13 +6,17 @@ use crate::tests::new_layout;
 use std::path::Path;
 use testkit::faulty_disk::FaultyDisk;
 
-/// Three parts of one tenant, of days that follow each other.
+/// Three parts of one tenant, of one day.
 fn three_parts(disk: &Arc<FaultyDisk>) -> PartStore {
+    three_parts_apart(disk, DAY / 4)
+}
+
+fn three_parts_apart(disk: &Arc<FaultyDisk>, distance: i64) -> PartStore {
     let store = open(disk).unwrap();
     let mut requests = Vec::new();
-    for day in 0..3 {
+    for part in 0..3 {
         for second in 0..20 {
-            let request = Request { tenant: TENANTS[0], time: day * DAY + second };
+            let request = Request { tenant: TENANTS[0], time: part * distance + second };
             perform(&store, &Step::Append(request), &mut requests);
         }
         perform(&store, &Step::Seal, &mut requests);
@@ -79,4 +83,14 @@ fn a_part_whose_footer_is_damaged_is_reported() {
     store.prefetch(&|| false);
     let damaged: Vec<bool> = parts(&store).iter().map(|part| part.damage().is_some()).collect();
     assert_eq!(damaged, [false, false, true]);
+}
+
+#[test]
+fn only_the_newest_day_is_read_ahead() {
+    let disk = Arc::new(FaultyDisk::new(1));
+    drop(three_parts_apart(&disk, DAY * 2 / 3));
+    let store = open(&disk).unwrap();
+    store.prefetch(&|| false);
+    let are_loaded: Vec<bool> = parts(&store).iter().map(|part| read_for_a_word(part) == 0).collect();
+    assert_eq!(are_loaded, [false, true, true]);
 }

@@ -14,7 +14,7 @@ const BINS_MAX: u32 = 1 << 18;
 
 /// The numbers of one group.
 #[derive(Clone)]
-pub(super) struct QuantileSketch {
+pub(crate) struct QuantileSketch {
     finite: DDSketch,
     /// The library takes only finite numbers.
     negative_infinities: usize,
@@ -24,13 +24,19 @@ pub(super) struct QuantileSketch {
 }
 
 impl QuantileSketch {
-    pub(super) fn new() -> QuantileSketch {
+    pub(crate) fn new() -> QuantileSketch {
         let finite = DDSketch::new(Config::new(RELATIVE_ERROR, BINS_MAX, f64::MIN_POSITIVE));
         QuantileSketch { finite, negative_infinities: 0, positive_infinities: 0, has_doubles: false, charged_bins: 0 }
     }
 
     /// Adds a number, which is not NaN.
-    pub(super) fn add(&mut self, number: Number, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
+    pub(crate) fn add(&mut self, number: Number, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
+        self.insert(number);
+        self.charge(held)
+    }
+
+    /// Like [`QuantileSketch::add`], without charging its memory.
+    pub(crate) fn insert(&mut self, number: Number) {
         match number {
             Number::Int(number) => self.finite.add(number as f64),
             Number::Double(f64::NEG_INFINITY) => self.negative_infinities += 1,
@@ -40,24 +46,28 @@ impl QuantileSketch {
                 self.finite.add(number);
             }
         }
+    }
+
+    pub(crate) fn absorb(&mut self, other: &QuantileSketch, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
+        self.merge(other);
         self.charge(held)
     }
 
-    pub(super) fn absorb(&mut self, other: &QuantileSketch, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
+    /// Like [`QuantileSketch::absorb`], without charging its memory.
+    pub(crate) fn merge(&mut self, other: &QuantileSketch) {
         self.finite.merge(&other.finite).expect("all sketches have the same configuration");
         self.negative_infinities += other.negative_infinities;
         self.positive_infinities += other.positive_infinities;
         self.has_doubles |= other.has_doubles;
-        self.charge(held)
     }
 
-    pub(super) fn count(&self) -> usize {
+    pub(crate) fn count(&self) -> usize {
         self.negative_infinities + self.finite.count() + self.positive_infinities
     }
 
     /// Estimates the number at this index of all numbers in ascending order.
     #[expect(clippy::cast_possible_truncation, reason = "the estimate lies between two integers of 64 bits")]
-    pub(super) fn nth(&self, index: usize) -> Option<Number> {
+    pub(crate) fn nth(&self, index: usize) -> Option<Number> {
         let Some(index) = index.checked_sub(self.negative_infinities) else {
             return Some(Number::Double(f64::NEG_INFINITY));
         };
