@@ -1,7 +1,7 @@
 //! Load generators and benchmarks for `cargo xtask bench`. Each benchmark compares Outrigger with a peer or a baseline.
 //!
 //! Two sides of a comparison always take turns in short rounds (ABAB), because the speed of a shared machine drifts;
-//! a figure is the median over rounds. Start at [`wal_ratio`], [`ack`], [`broker`], [`bucket`], [`cache`], [`clickhouse`], [`first_page`], [`lines`], [`logs`], [`queue`], [`spans`], [`versus`] and [`store_cost`].
+//! a figure is the median over rounds. Start at [`wal_ratio`], [`ack`], [`broker`], [`bucket`], [`cache`], [`clickhouse`], [`first_page`], [`lines`], [`logs`], [`month`], [`queue`], [`spans`], [`versus`] and [`store_cost`].
 
 pub mod ack;
 pub mod broker;
@@ -12,6 +12,7 @@ pub mod first_page;
 pub mod lines;
 pub mod logs;
 pub mod metrics;
+pub mod month;
 pub mod queue;
 pub mod spans;
 pub mod stdout;
@@ -23,6 +24,8 @@ pub mod bare_loop;
 pub mod day;
 pub mod fleet;
 pub mod load;
+mod mixed_fleet;
+mod peer;
 pub mod process;
 
 pub mod machine;

@@ -50,6 +50,8 @@ enum Benchmark {
         #[arg(long, conflicts_with = "hours")]
         scrape: bool,
     },
+    /// Thirty days of logs, spans and metrics in one collector, beside three days and VictoriaMetrics
+    Month(bench::month::MonthSettings),
     /// The embedded queue beside plain writes to the disk
     Queue {
         /// Measure only this part
@@ -87,6 +89,7 @@ fn main() -> ExitCode {
         Benchmark::Logs(settings) => bench::logs::run(&settings),
         Benchmark::Metrics { scrape: true, .. } => bench::metrics::scrape::run(),
         Benchmark::Metrics { hours, .. } => bench::metrics::run(hours),
+        Benchmark::Month(settings) => bench::month::run(&settings),
         Benchmark::Queue { part } => bench::queue::run(part.as_deref()),
         Benchmark::Spans(settings) => bench::spans::run(&settings),
         Benchmark::Stdout => bench::stdout::run(),

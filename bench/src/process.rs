@@ -25,6 +25,15 @@ pub fn process_cpu(_id: u32) -> io::Result<Duration> {
     Err(io::Error::new(io::ErrorKind::Unsupported, "benchmarks measure CPU time only on Linux"))
 }
 
+/// Returns a response, and the CPU time that the process spent on it.
+pub(crate) fn with_cpu_ms<T>(process_id: u32, request: impl FnOnce() -> io::Result<T>) -> io::Result<(T, f64)> {
+    let before = process_cpu(process_id)?;
+    let response = request()?;
+    // The kernel adds up a thread's CPU time when the thread goes to sleep.
+    std::thread::sleep(Duration::from_millis(10));
+    Ok((response, crate::stats::millis(process_cpu(process_id)?.saturating_sub(before))))
+}
+
 /// Memory that a process holds at this moment, in KiB.
 pub fn process_memory_kib(id: u32) -> io::Result<u64> {
     number_in(&format!("/proc/{id}/status"), "VmRSS:")

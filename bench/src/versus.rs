@@ -10,7 +10,7 @@
 mod counts;
 mod duckdb;
 mod input;
-mod mixed_fleet;
+
 mod queries;
 mod request_lines;
 mod requests;
@@ -22,10 +22,10 @@ mod table;
 pub use settings::{VersusSettings, Workload};
 
 use crate::day::{DAY, mib, now, wake_machine};
-use crate::machine;
-use crate::process::{process_cpu, process_peak_memory_kib};
+use crate::process::{process_cpu, process_peak_memory_kib, with_cpu_ms};
 use crate::report::{Report, scratch_dir};
-use crate::stats::{median, millis, seconds_per_million};
+use crate::stats::{median, seconds_per_million};
+use crate::{machine, peer};
 use duckdb::DuckDb;
 use input::Input;
 use model::TimeRange;
@@ -39,14 +39,11 @@ use std::{fs, io, thread};
 use table::{BEFORE, DUCKDB, OURS, RowKind, Table, VICTORIA_LOGS};
 use testkit::outrigger_process::binary_path;
 
-/// The pause after a response. The kernel adds up a thread's CPU time when the thread goes to sleep.
-const SETTLE: Duration = Duration::from_millis(10);
-
 /// Runs the comparison and prints its tables.
 pub fn run(settings: &VersusSettings) -> io::Result<()> {
     let mut programs = vec![(OURS, Program::Outrigger(binary_path()))];
     programs.extend(settings.before.clone().map(|binary| (BEFORE, Program::Outrigger(binary))));
-    programs.push((VICTORIA_LOGS, Program::VictoriaLogs(side::build_peer()?)));
+    programs.push((VICTORIA_LOGS, Program::VictoriaLogs(peer::VICTORIA_LOGS.build()?)));
     let scratch = scratch_dir()?;
     let dir = settings.dir.as_deref().unwrap_or(scratch.path());
     fs::create_dir_all(dir)?;
@@ -88,7 +85,7 @@ pub fn run(settings: &VersusSettings) -> io::Result<()> {
     let text = format!(
         "{}\nMeasured on {date}: VictoriaLogs {}, rounds: {}; {}.\n",
         table::render(&tables),
-        side::PEER_VERSION,
+        peer::VICTORIA_LOGS.version,
         settings.rounds,
         machine::describe(dir)
     );
@@ -202,12 +199,4 @@ fn run_in_turns(
         *best = median(&times_ms[1..]).min(*best);
     }
     Ok(fastest)
-}
-
-/// Returns a response, and the CPU time that the process spent on it.
-fn with_cpu_ms(process_id: u32, request: impl FnOnce() -> io::Result<String>) -> io::Result<(String, f64)> {
-    let before = process_cpu(process_id)?;
-    let response = request()?;
-    thread::sleep(SETTLE);
-    Ok((response, millis(process_cpu(process_id)?.saturating_sub(before))))
 }

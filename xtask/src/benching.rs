@@ -6,7 +6,7 @@ use crate::{ready, stage};
 
 /// Benchmarks that run outside programs, each with the suite that installs those programs.
 const PEERS: &[(&str, &str)] =
-    &[("cache", "redis"), ("broker", "brokers"), ("metrics", "prometheus"), ("versus", "sdks")];
+    &[("cache", "redis"), ("broker", "brokers"), ("metrics", "prometheus"), ("month", "browser"), ("versus", "sdks")];
 
 /// Builds the release binary, then runs one measurement of the crate `bench`.
 pub(crate) fn bench(arguments: &[String]) -> Result<(), Failure> {

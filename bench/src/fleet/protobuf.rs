@@ -40,6 +40,33 @@ pub(crate) fn put_bytes(out: &mut Vec<u8>, field: u64, bytes: &[u8]) {
     out.extend_from_slice(bytes);
 }
 
+/// Appends a `KeyValue` with a string, without allocating.
+pub(crate) fn put_text_attribute(out: &mut Vec<u8>, field: u64, key: &str, value: &str) {
+    put_nested(out, field, |out| {
+        put_text(out, 1, key);
+        put_nested(out, 2, |out| put_text(out, 1, value));
+    });
+}
+
+/// Appends a `KeyValue` with an integer, without allocating.
+pub(crate) fn put_int_attribute(out: &mut Vec<u8>, field: u64, key: &str, value: u64) {
+    put_nested(out, field, |out| {
+        put_text(out, 1, key);
+        put_nested(out, 2, |out| put_number(out, 3, value));
+    });
+}
+
+/// Appends the message that `write` appends, and then moves its length in front of it.
+pub(crate) fn put_nested(out: &mut Vec<u8>, field: u64, write: impl FnOnce(&mut Vec<u8>)) {
+    put_varint(out, field << 3 | 2);
+    let start = out.len();
+    write(out);
+    let end = out.len();
+    put_varint(out, (end - start) as u64);
+    let length_bytes = out.len() - end;
+    out[start..].rotate_right(length_bytes);
+}
+
 pub(crate) fn put_number(out: &mut Vec<u8>, field: u64, value: u64) {
     put_varint(out, field << 3);
     put_varint(out, value);

@@ -34,6 +34,12 @@ impl Random {
         drawn.min(choices - 1)
     }
 
+    /// A log-normal value, by the Box-Muller transform.
+    pub(crate) fn log_normal(&mut self, median: f64) -> f64 {
+        let normal = (-2.0 * (1.0 - self.fraction()).ln()).sqrt() * (std::f64::consts::TAU * self.fraction()).cos();
+        median * (0.75 * normal).exp()
+    }
+
     pub(crate) fn bytes16(&mut self) -> [u8; 16] {
         let high = self.next();
         let low = self.next() | 1;

@@ -1,13 +1,14 @@
 //! The requests and queries of a workload. All are made in advance, so that making them does not compete with a side.
 
 use super::counts;
-use super::mixed_fleet::MixedFleet;
 use super::queries::{self, Query};
 use super::request_lines::{self, Line};
 use super::requests;
 use super::settings::{VersusSettings, Workload};
 use crate::day::{DAY, Day, Route, yesterday};
-use crate::lines::sent::Lines;
+use crate::fleet::random::Random;
+use crate::lines::sent::{Lines, REQUEST_RECORDS};
+use crate::mixed_fleet::{LinePlan, MixedFleet};
 use crate::report::Report;
 use basics::Timestamp;
 use model::TimeRange;
@@ -86,17 +87,18 @@ impl Input {
     }
 
     fn from_mixed_fleet(settings: &VersusSettings, records: u64, report: &mut Report) -> io::Result<Input> {
-        let mut fleet = MixedFleet::new(settings.seed);
+        let mut random = Random::new(settings.seed);
+        let fleet = MixedFleet::new(settings.seed, &mut random);
         report.line(&fleet.describe());
         let days = settings.days;
         let end = yesterday();
         let start = end.saturating_sub(DAY * days);
-        let requests = fleet.generate(records, TimeRange { start, end });
+        let requests = mixed_requests(&fleet, records, TimeRange { start, end }, &mut random);
         let names = fleet.query_names();
         let replacements: Vec<_> = names.iter().map(|(name, text)| (*name, text.as_str())).collect();
         let range = TimeRange { start: end, end: end.saturating_add(FRESH_TIME) };
         let fresh = FreshInput {
-            requests: fleet.generate(FRESH_RECORDS, range),
+            requests: mixed_requests(&fleet, FRESH_RECORDS, range, &mut random),
             range,
             queries: queries::read("mixed-fresh.txt", &replacements)?,
         };
@@ -124,4 +126,19 @@ impl Input {
         let requests = Requests { ours: otlp, peers: None };
         Ok(Input { requests, days: 1, fresh: None, routes, records: lines.records(), start, queries })
     }
+}
+
+/// Spreads lines evenly over a range, except for its last second.
+fn mixed_requests(fleet: &MixedFleet, records: u64, range: TimeRange, random: &mut Random) -> Requests {
+    let range = TimeRange { end: range.end.saturating_sub(Duration::from_secs(1)), ..range };
+    let plan = LinePlan { records, range, known_line: Some(records / 2) };
+    let mut ours = Vec::new();
+    let mut peers = Vec::new();
+    for request in 0..records.div_ceil(REQUEST_RECORDS) {
+        let mut documents = String::new();
+        ours.push(fleet.request(&plan, request, random, Some(&mut documents)));
+        documents.shrink_to_fit();
+        peers.push(documents.into_bytes());
+    }
+    Requests { ours, peers: Some(peers) }
 }

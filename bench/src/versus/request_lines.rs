@@ -5,8 +5,8 @@
 use crate::day::SPAN;
 use crate::fleet::random::Random;
 use crate::lines::sent::{METHODS, REQUEST_RECORDS, ROUTES};
+use crate::mixed_fleet::KNOWN_REQUEST_ID;
 use basics::Timestamp;
-use std::f64::consts::TAU;
 
 pub(super) const SERVICES: [&str; 16] = [
     "gateway", "catalog", "search", "cart", "checkout", "payment", "orders", "users", "auth", "stock", "shipping",
@@ -14,8 +14,6 @@ pub(super) const SERVICES: [&str; 16] = [
 ];
 const USERS: usize = 100_000;
 const PLANS: [&str; 5] = ["free", "free", "free", "pro", "team"];
-/// The id of the line in the middle of the day, which a query looks up.
-pub(super) const KNOWN_REQUEST_ID: u64 = 0x5c1f_0e7a_9b3d_2468;
 
 /// The values of one line.
 pub(super) struct Line {
@@ -70,8 +68,8 @@ impl Line {
             method: METHODS[random.pick(METHODS.len())],
             route: ROUTES[random.skewed(ROUTES.len())],
             status,
-            took_ms: log_normal(20.0, random),
-            bytes: log_normal(4_000.0, random),
+            took_ms: random.log_normal(20.0),
+            bytes: random.log_normal(4_000.0),
             user,
             plan: PLANS[user % PLANS.len()],
             ip: format!("10.{}.{}.{}", random.pick(4), random.pick(256), random.pick(256)),
@@ -94,10 +92,4 @@ impl Line {
              http.status={status} took_ms={took_ms:.1} bytes={bytes:.0} user.id=u{user:06} user.plan={plan} ip={ip}"
         )
     }
-}
-
-/// Draws by the Box-Muller transform. The 99th percentile is about six times the median.
-pub(super) fn log_normal(median: f64, random: &mut Random) -> f64 {
-    let normal = (-2.0 * (1.0 - random.fraction()).ln()).sqrt() * (TAU * random.fraction()).cos();
-    median * (0.75 * normal).exp()
 }

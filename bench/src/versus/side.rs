@@ -6,28 +6,19 @@
 
 use super::input::Requests;
 use super::queries::Language;
-use crate::day::{CONNECTIONS, POLL_INTERVAL, Route, TIMEOUT, WORK, send_to};
-use crate::process::{FilesOf, process_cpu, read_metric, sync_count};
+use crate::day::{CONNECTIONS, Route, TIMEOUT, send_to};
+use crate::peer::{PeerProcess, wait_idle, wait_until};
+use crate::process::{FilesOf, read_metric, sync_count};
 use model::{Signal, TimeRange};
-use std::fs::{self, File};
-use std::io;
-use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command};
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::thread;
 use std::time::{Duration, Instant};
-use testkit::http_client::{self, HttpConnection, percent_encoded};
+use std::{fs, io, thread};
+use testkit::http_client::{HttpConnection, percent_encoded};
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
-use testkit::{DEADLINE, reserve_address};
 
-/// The release of VictoriaLogs that is built.
-pub(super) const PEER_VERSION: &str = "v1.52.2";
-const PEER_PACKAGE: &str = "github.com/VictoriaMetrics/VictoriaLogs/app/victoria-logs";
 /// Both sides keep records this many days longer than the workload lasts.
 const SPARE_DAYS: u32 = 6;
-/// A server that has done nothing for this long is idle. VictoriaLogs flushes every five seconds.
-const QUIET: Duration = Duration::from_secs(8);
 
 /// A binary to measure.
 pub(super) enum Program {
@@ -45,41 +36,7 @@ pub(super) struct Side {
 
 enum Process {
     Outrigger(OutriggerProcess),
-    VictoriaLogs(VictoriaLogsProcess),
-}
-
-struct VictoriaLogsProcess {
-    child: Child,
-    address: SocketAddr,
-}
-
-impl Drop for VictoriaLogsProcess {
-    fn drop(&mut self) {
-        basics::ignore_error(self.child.kill(), "the process has ended already");
-        basics::ignore_error(self.child.wait(), "the process has been waited for already");
-    }
-}
-
-/// Builds VictoriaLogs from its Go module unless an earlier run did, and returns the binary.
-pub(super) fn build_peer() -> io::Result<PathBuf> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../target/bench/victoria-logs-{PEER_VERSION}"));
-    let binary = folder.join("victoria-logs");
-    if binary.is_file() {
-        return Ok(binary);
-    }
-    if let Err(error) = Command::new("go").arg("version").output() {
-        let advice = "install Go (https://go.dev/dl) and put it on the PATH";
-        return Err(io::Error::other(format!("cannot run `go` to build VictoriaLogs: {error}; {advice}")));
-    }
-    eprintln!("bench versus: building VictoriaLogs {PEER_VERSION}, which takes a few minutes once");
-    fs::create_dir_all(&folder)?;
-    let package = format!("{PEER_PACKAGE}@{PEER_VERSION}");
-    let status =
-        Command::new("nice").args(["go", "install", &package]).env("GOBIN", folder.canonicalize()?).status()?;
-    if !status.success() {
-        return Err(io::Error::other(format!("`go install {package}` ended with {status}")));
-    }
-    Ok(binary)
+    VictoriaLogs(PeerProcess),
 }
 
 impl Side {
@@ -98,17 +55,8 @@ impl Side {
                 Ok(Side { name, process: Process::Outrigger(process), store: plan.data_dir.join(Signal::Logs.name()) })
             }
             Program::VictoriaLogs(binary) => {
-                let address = reserve_address()?;
-                let store = dir.join("data");
-                let child = Command::new(binary)
-                    .arg(format!("-httpListenAddr={address}"))
-                    .arg(format!("-storageDataPath={}", store.display()))
-                    .arg(format!("-retentionPeriod={retention}"))
-                    .arg("-search.maxQueryDuration=2m")
-                    .stderr(File::create(dir.join("victoria-logs.log"))?)
-                    .spawn()?;
-                let process = VictoriaLogsProcess { child, address };
-                wait_until("VictoriaLogs to listen", || Ok(http_client::get(address, "/health", DEADLINE).is_ok()))?;
+                let process = PeerProcess::start(binary, dir, &[&format!("-retentionPeriod={retention}")])?;
+                let store = process.store.clone();
                 Ok(Side { name, process: Process::VictoriaLogs(process), store })
             }
         }
@@ -117,7 +65,7 @@ impl Side {
     pub(super) fn id(&self) -> u32 {
         match &self.process {
             Process::Outrigger(process) => process.id(),
-            Process::VictoriaLogs(process) => process.child.id(),
+            Process::VictoriaLogs(process) => process.id(),
         }
     }
 
@@ -147,23 +95,6 @@ impl Side {
         Ok(begun.elapsed())
     }
 
-    /// Waits until the server has stopped working and changing files.
-    fn wait_idle(&self) -> io::Result<()> {
-        let mut files = FilesOf::default();
-        let mut cpu = Duration::ZERO;
-        let mut busy = Instant::now();
-        wait_until(&format!("{} to go idle", self.name), || {
-            let files_now = FilesOf::dir(&self.store)?;
-            let cpu_now = process_cpu(self.id())?;
-            if files_now != files || cpu_now.saturating_sub(cpu) >= WORK {
-                busy = Instant::now();
-            }
-            files = files_now;
-            cpu = cpu_now;
-            Ok(busy.elapsed() >= QUIET)
-        })
-    }
-
     /// Waits until the server has flushed and merged by itself; nothing is forced.
     pub(super) fn wait_flushed(&self, records: u64) -> io::Result<()> {
         if let Process::Outrigger(process) = &self.process {
@@ -171,7 +102,7 @@ impl Side {
                 Ok(read_metric(process, "outrigger_part_records{signal=\"logs\"}")? >= records)
             })?;
         }
-        self.wait_idle()
+        wait_idle(self.id(), &self.store)
     }
 
     /// Bytes of records and indexes. The write-ahead log is not among them: it does not grow with what is stored.
@@ -210,15 +141,4 @@ impl Side {
         };
         Some(format!("{path}={query}&start={start}&end={end}"))
     }
-}
-
-fn wait_until(what: &str, mut is_done: impl FnMut() -> io::Result<bool>) -> io::Result<()> {
-    let begun = Instant::now();
-    while !is_done()? {
-        if begun.elapsed() > TIMEOUT {
-            return Err(io::Error::other(format!("waited {TIMEOUT:?} for {what}")));
-        }
-        thread::sleep(POLL_INTERVAL);
-    }
-    Ok(())
 }

@@ -5,17 +5,18 @@
 //!
 //! Start at [`MixedFleet::new`].
 
-use super::input::Requests;
-use super::request_lines::{KNOWN_REQUEST_ID, log_normal};
-use crate::fleet::protobuf::{attribute, put_fixed64, put_message, text};
+use crate::fleet::protobuf::{put_fixed64, put_message, put_nested, put_text, put_text_attribute};
 use crate::fleet::random::Random;
 use crate::lines::sent::REQUEST_RECORDS;
 use basics::Timestamp;
 use model::TimeRange;
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::fmt::{self, Write};
 
-const NOUNS: [&str; 16] = [
+/// The request id that lookups search for.
+pub(crate) const KNOWN_REQUEST_ID: u64 = 0x5c1f_0e7a_9b3d_2468;
+
+pub(crate) const NOUNS: [&str; 16] = [
     "order", "invoice", "basket", "parcel", "coupon", "account", "review", "refund", "ticket", "session", "price",
     "device", "report", "member", "route", "batch",
 ];
@@ -25,15 +26,36 @@ const VERBS: [&str; 12] = [
 ];
 const EXCEPTIONS: [&str; 4] =
     ["IllegalStateException", "SocketTimeoutException", "NullPointerException", "DeadlockException"];
-const PODS: usize = 3;
+pub(crate) const PODS: usize = 3;
 const USERS: usize = 100_000;
 const DAY_NANOS: i64 = 86_400_000_000_000;
 
 /// The services, the busiest first.
-pub(super) struct MixedFleet {
+pub(crate) struct MixedFleet {
     shape: FleetShape,
     services: Vec<Service>,
-    random: Random,
+}
+
+/// Lines that are spread evenly over a range.
+pub(crate) struct LinePlan {
+    pub(crate) records: u64,
+    pub(crate) range: TimeRange,
+    /// The number of the line with [`KNOWN_REQUEST_ID`].
+    pub(crate) known_line: Option<u64>,
+}
+
+/// One instance of a service on one day.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Pod {
+    pub(crate) service: usize,
+    day: i64,
+    index: usize,
+}
+
+impl Pod {
+    pub(crate) fn new(service: usize, time: Timestamp, index: usize) -> Pod {
+        Pod { service, day: time.0 / DAY_NANOS, index }
+    }
 }
 
 struct FleetShape {
@@ -86,24 +108,23 @@ impl FleetShape {
 }
 
 impl MixedFleet {
-    pub(super) fn new(seed: u64) -> MixedFleet {
-        let mut random = Random::new(seed);
-        let shape = if seed == 0 { FleetShape::REFERENCE } else { FleetShape::draw(&mut random) };
+    pub(crate) fn new(seed: u64, random: &mut Random) -> MixedFleet {
+        let shape = if seed == 0 { FleetShape::REFERENCE } else { FleetShape::draw(random) };
         let mut services = Vec::new();
         let mut cumulative_weight = 0.0;
         for number in 0..shape.services {
             cumulative_weight += ((number + 1) as f64).powf(-shape.skew);
             let name = format!("{}{}", NOUNS[number % NOUNS.len()], letter(number / NOUNS.len()));
             let events = (0..shape.events_per_service)
-                .map(|event| Event::draw(&format!("{name}_{}", letter(event)), &shape, &mut random))
+                .map(|event| Event::draw(&format!("{name}_{}", letter(event)), &shape, random))
                 .collect();
             let objects = &["context", "data"][..random.pick(shape.depth_max + 1)];
             services.push(Service { name, cumulative_weight, objects, events });
         }
-        MixedFleet { shape, services, random }
+        MixedFleet { shape, services }
     }
 
-    pub(super) fn describe(&self) -> String {
+    pub(crate) fn describe(&self) -> String {
         let FleetShape { services, events_per_service, fields_per_event, depth_max, skew } = self.shape;
         let fields = services * events_per_service * fields_per_event;
         format!(
@@ -112,7 +133,7 @@ impl MixedFleet {
     }
 
     /// The texts that replace the placeholders in the files of queries.
-    pub(super) fn query_names(&self) -> Vec<(&'static str, String)> {
+    pub(crate) fn query_names(&self) -> Vec<(&'static str, String)> {
         let busy = &self.services[0];
         let quiet = &self.services[self.services.len() - 1];
         vec![
@@ -126,36 +147,66 @@ impl MixedFleet {
         ]
     }
 
-    /// Spreads lines evenly over a range, except for its last second. Each request mixes services.
-    pub(super) fn generate(&mut self, records: u64, range: TimeRange) -> Requests {
-        let length = range.end.since(range.start).saturating_sub(Duration::from_secs(1));
-        let mut ours = Vec::new();
-        let mut peers = Vec::new();
-        for request in 0..records.div_ceil(REQUEST_RECORDS) {
-            let mut by_pod: BTreeMap<_, Vec<u8>> = BTreeMap::new();
-            let mut documents = String::new();
-            for number in request * REQUEST_RECORDS..records.min((request + 1) * REQUEST_RECORDS) {
-                let random = &mut self.random;
-                let nanos =
-                    range.start.saturating_add(length.mul_f64((number as f64 + random.fraction()) / records as f64)).0;
-                let time = Timestamp(nanos - nanos % 1_000_000);
-                let weight = random.fraction() * self.services[self.services.len() - 1].cumulative_weight;
-                let service =
-                    &self.services[self.services.partition_point(|service| service.cumulative_weight < weight)];
-                let pod = format!("{}-{:x}-{}", service.name, nanos / DAY_NANOS, random.pick(PODS));
-                let id = if number == records / 2 { KNOWN_REQUEST_ID } else { random.next() };
-                let line = service.line(time, id, random);
-                documents += &format!("{{\"service\":\"{}\",\"pod\":\"{pod}\",{}\n", service.name, &line[1..]);
-                let mut record = Vec::new();
-                put_message(&mut record, 5, &text(&line));
-                put_fixed64(&mut record, 11, time.0.unsigned_abs());
-                put_message(by_pod.entry((service.name.as_str(), pod)).or_default(), 2, &record);
+    pub(crate) fn service_count(&self) -> usize {
+        self.services.len()
+    }
+
+    pub(crate) fn service_name(&self, service: usize) -> &str {
+        &self.services[service].name
+    }
+
+    pub(crate) fn pod_name(&self, pod: Pod) -> String {
+        format!("{}-{:x}-{}", self.service_name(pod.service), pod.day, pod.index)
+    }
+
+    /// Makes one OTLP request of a plan, which mixes services. `documents` gets the same lines with their service and pod.
+    pub(crate) fn request(
+        &self,
+        plan: &LinePlan,
+        request: u64,
+        random: &mut Random,
+        mut documents: Option<&mut String>,
+    ) -> Vec<u8> {
+        let LinePlan { records, range, known_line } = *plan;
+        let length = range.end.since(range.start);
+        let mut by_pod: BTreeMap<Pod, Vec<u8>> = BTreeMap::new();
+        let mut line = String::new();
+        for number in request * REQUEST_RECORDS..records.min((request + 1) * REQUEST_RECORDS) {
+            let share = (number as f64 + random.fraction()) / records as f64;
+            let nanos = range.start.saturating_add(length.mul_f64(share)).0;
+            let time = Timestamp(nanos - nanos % 1_000_000);
+            let weight = random.fraction() * self.services[self.services.len() - 1].cumulative_weight;
+            let service = self.services.partition_point(|service| service.cumulative_weight < weight);
+            let pod = Pod::new(service, time, random.pick(PODS));
+            let id = if known_line == Some(number) { KNOWN_REQUEST_ID } else { random.next() };
+            line.clear();
+            self.services[service].write_line(&mut line, time, id, random).expect("a String takes any text");
+            if let Some(documents) = &mut documents {
+                let name = self.service_name(service);
+                **documents += &format!("{{\"service\":\"{name}\",\"pod\":\"{}\",{}\n", self.pod_name(pod), &line[1..]);
             }
-            ours.push(otlp_request(&by_pod));
-            documents.shrink_to_fit();
-            peers.push(documents.into_bytes());
+            put_nested(by_pod.entry(pod).or_default(), 2, |record| {
+                put_nested(record, 5, |body| put_text(body, 1, &line));
+                put_fixed64(record, 11, time.0.unsigned_abs());
+            });
         }
-        Requests { ours, peers: Some(peers) }
+        self.otlp_request(&by_pod)
+    }
+
+    /// Wraps the encoded log records or spans of each pod.
+    pub(crate) fn otlp_request(&self, by_pod: &BTreeMap<Pod, Vec<u8>>) -> Vec<u8> {
+        let mut request = Vec::new();
+        for (pod, records) in by_pod {
+            put_nested(&mut request, 1, |out| {
+                put_nested(out, 1, |resource| {
+                    put_text_attribute(resource, 1, "service.name", self.service_name(pod.service));
+                    put_text_attribute(resource, 1, "k8s.pod.name", &self.pod_name(*pod));
+                });
+                put_message(out, 2, records);
+            });
+        }
+        request.shrink_to_fit();
+        request
     }
 }
 
@@ -165,7 +216,7 @@ impl Service {
         [self.objects, &[self.events[0].fields[field].0.as_str()]].concat().join(".")
     }
 
-    fn line(&self, time: Timestamp, id: u64, random: &mut Random) -> String {
+    fn write_line(&self, out: &mut String, time: Timestamp, id: u64, random: &mut Random) -> fmt::Result {
         let Event { message, fields } = &self.events[random.pick(self.events.len())];
         let luck = random.pick(200);
         let level = match luck {
@@ -174,20 +225,31 @@ impl Service {
             _ => "info",
         };
         let user = random.skewed(USERS);
-        let took_ms = log_normal(20.0, random);
-        let members: Vec<_> =
-            fields.iter().map(|(key, kind)| format!("\"{key}\":{}", kind.draw_value(random))).collect();
-        let mut rest = self.objects.iter().rfold(members.join(","), |inner, key| format!("\"{key}\":{{{inner}}}"));
+        let took_ms = random.log_normal(20.0);
+        write!(out, r#"{{"time":"{time}","level":"{level}","msg":"{message}","request_id":"{id:016x}","#)?;
+        write!(out, r#""user":"u{user:06}","took_ms":{took_ms:.1},"#)?;
+        for key in self.objects {
+            write!(out, "\"{key}\":{{")?;
+        }
+        for (key, kind) in fields {
+            out.extend(["\"", key, "\":"]);
+            kind.write_value(out, random)?;
+            out.push(',');
+        }
+        out.pop();
+        out.extend(self.objects.iter().map(|_| '}'));
         if random.pick(3) == 0 {
-            let tags: Vec<_> =
-                (0..=random.pick(3)).map(|_| format!("\"{}\"", NOUNS[random.pick(NOUNS.len())])).collect();
-            rest += &format!(",\"tags\":[{}]", tags.join(","));
+            out.push_str(",\"tags\":[");
+            for _ in 0..=random.pick(3) {
+                out.extend(["\"", NOUNS[random.pick(NOUNS.len())], "\","]);
+            }
+            out.pop();
+            out.push(']');
         }
         if luck == 0 {
-            rest += &format!(",\"stack\":\"{}\"", self.stack_trace(random));
+            write!(out, ",\"stack\":\"{}\"", self.stack_trace(random))?;
         }
-        let head = format!(r#""time":"{time}","level":"{level}","msg":"{message}","request_id":"{id:016x}""#);
-        format!(r#"{{{head},"user":"u{user:06}","took_ms":{took_ms:.1},{rest}}}"#)
+        out.write_char('}')
     }
 
     fn stack_trace(&self, random: &mut Random) -> String {
@@ -216,33 +278,17 @@ impl Event {
 }
 
 impl FieldType {
-    fn draw_value(self, random: &mut Random) -> String {
+    fn write_value(self, out: &mut String, random: &mut Random) -> fmt::Result {
         match self {
-            FieldType::Integer { limit } => random.pick(limit).to_string(),
-            FieldType::Word { choices } => format!("\"{}\"", VERBS[random.skewed(choices)]),
-            FieldType::Decimal => format!("{:.2}", log_normal(50.0, random)),
-            FieldType::Flag => (random.pick(4) == 0).to_string(),
-            FieldType::Id => format!("\"id-{:08x}\"", random.next() >> u32::BITS),
+            FieldType::Integer { limit } => write!(out, "{}", random.pick(limit)),
+            FieldType::Word { choices } => write!(out, "\"{}\"", VERBS[random.skewed(choices)]),
+            FieldType::Decimal => write!(out, "{:.2}", random.log_normal(50.0)),
+            FieldType::Flag => write!(out, "{}", random.pick(4) == 0),
+            FieldType::Id => write!(out, "\"id-{:08x}\"", random.next() >> u32::BITS),
         }
     }
 }
 
 fn letter(number: usize) -> char {
     ('a'..='z').nth(number).expect("a fleet has few of each")
-}
-
-/// Wraps the encoded records of each service and pod.
-fn otlp_request(by_pod: &BTreeMap<(&str, String), Vec<u8>>) -> Vec<u8> {
-    let mut request = Vec::new();
-    for ((service, pod), records) in by_pod {
-        let mut resource = Vec::new();
-        put_message(&mut resource, 1, &attribute("service.name", &text(service)));
-        put_message(&mut resource, 1, &attribute("k8s.pod.name", &text(pod)));
-        let mut resource_logs = Vec::new();
-        put_message(&mut resource_logs, 1, &resource);
-        put_message(&mut resource_logs, 2, records);
-        put_message(&mut request, 1, &resource_logs);
-    }
-    request.shrink_to_fit();
-    request
 }

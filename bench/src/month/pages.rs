@@ -1,0 +1,95 @@
+//! Opens the pages of the web UI in Chromium, so that the collector gets the requests of the real client.
+//!
+//! Start at [`pages`] and [`Browser::open`].
+
+use super::telemetry::Telemetry;
+use crate::mixed_fleet::KNOWN_REQUEST_ID;
+use crate::process::with_cpu_ms;
+use model::TimeRange;
+use serde::Deserialize;
+use std::io::{self, BufRead, BufReader, Write};
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use testkit::http_client::percent_encoded;
+use testkit::outrigger_process::OutriggerProcess;
+
+/// A view of the web UI.
+pub(super) struct Page {
+    pub(super) name: &'static str,
+    /// Its path and parameters, without the range.
+    target: String,
+}
+
+/// The running browser. Dropping it closes its input, which ends it.
+pub(super) struct Browser(Child);
+
+/// What opening a page took.
+pub(super) struct Visit {
+    pub(super) cpu_ms: f64,
+    pub(super) requests: Vec<PageRequest>,
+}
+
+#[derive(Deserialize)]
+pub(super) struct PageRequest {
+    pub(super) target: String,
+    pub(super) body: Option<String>,
+    pub(super) took_ms: u64,
+    /// Why the response was not a complete result.
+    pub(super) problem: Option<String>,
+}
+
+/// Every page that reads the stores, some with several queries.
+pub(super) fn pages(telemetry: &Telemetry) -> Vec<Page> {
+    let fleet = &telemetry.fleet;
+    let busy = fleet.service_name(0);
+    let quiet = fleet.service_name(fleet.service_count() - 1);
+    let failing = fleet.service_name(telemetry.traces.failing_service());
+    let rate = percent_encoded("sum by (job) (rate(http_requests_total[1h]))");
+    let pages = [
+        ("Services", "services?".to_owned()),
+        ("Service", format!("service/{busy}?")),
+        ("Incident", format!("incident/{failing}?")),
+        ("Logs", "logs?".to_owned()),
+        ("Logs, errors of a quiet service", format!("logs?q=service:{quiet}+level:error")),
+        ("Logs, one request id", format!("logs?q={KNOWN_REQUEST_ID:016x}")),
+        ("Traces", "traces?".to_owned()),
+        ("Traces, slowest of a quiet service", format!("traces?q=service:{quiet}&order=slowest")),
+        ("Trace", format!("trace/{}?", telemetry.recent_trace_id())),
+        ("Comparison of spans", "compare-traces?selected=status:error".to_owned()),
+        ("Comparison of logs", "compare-logs?selected=level:error".to_owned()),
+        ("Exceptions", "exceptions?".to_owned()),
+        ("Statements", "statements?".to_owned()),
+        ("Metrics", "metrics?".to_owned()),
+        ("Metrics, one query", format!("metrics?q={rate}")),
+        ("Alerts", "alerts?".to_owned()),
+        ("Ingestion", "ingest?".to_owned()),
+    ];
+    pages.into_iter().map(|(name, target)| Page { name, target }).collect()
+}
+
+impl Browser {
+    pub(super) fn start() -> io::Result<Browser> {
+        let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("month/open-pages.mjs");
+        Command::new("node").arg(script).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().map(Browser)
+    }
+
+    /// Opens a page, and waits until it has made all of its requests.
+    pub(super) fn open(&mut self, collector: &OutriggerProcess, page: &Page, range: TimeRange) -> io::Result<Visit> {
+        let url = format!("http://{}/ui/{}&start={}&end={}", collector.web, page.target, range.start, range.end);
+        let mut line = String::new();
+        let (length, cpu_ms) = with_cpu_ms(collector.id(), || {
+            writeln!(self.0.stdin.as_mut().expect("the input is piped"), "{url}")?;
+            BufReader::new(self.0.stdout.as_mut().expect("the output is piped")).read_line(&mut line)
+        })?;
+        if length == 0 {
+            return Err(io::Error::other(format!("the browser ended while it opened {url}")));
+        }
+        Ok(Visit { cpu_ms, requests: serde_json::from_str(&line)? })
+    }
+}
+
+impl Drop for Browser {
+    fn drop(&mut self) {
+        basics::ignore_error(self.0.wait(), "the process has been waited for already");
+    }
+}
