@@ -11,6 +11,7 @@ use query_testkit::{
     NOW, TENANT, build_guard, build_sealed_snapshot, build_snapshot, dataset, exact, guard_with_memory, new_logs,
     record, store_with_parts, text, unlimited_guard,
 };
+use record_store::{PartSettings, RecordStore};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -471,12 +472,21 @@ fn sums_and_averages_do_not_depend_on_the_order_or_the_place_of_their_lines() {
     }
 }
 
-/// Runs a statistic of `took` in overlapping windows, over 40,000 lines whose logarithms of `took` are uniform.
-fn statistics_with_memory(statistic: Statistic, memory_bytes: [u64; 2]) -> [CountResult; 2] {
+/// 40,000 stored lines whose logarithms of `took` are uniform.
+fn many_durations() -> Snapshot {
     let mut chance = testkit::faulty_disk::Chance::new(7);
     let lines = (0..40_000).map(|_| record(&format!("took={:.3}", (chance.index(9_000) as f64 / 1_000.0).exp())));
-    let snapshot = build_sealed_snapshot(&numbered(lines.collect()));
-    let plan = &build_plan(&snapshot, "{} | logfmt | unwrap took");
+    let settings = PartSettings { group_records: 1_000, ..PartSettings::SEALED };
+    let disk = Arc::new(testkit::faulty_disk::FaultyDisk::new(1));
+    let store = RecordStore::open_with(model::Signal::Logs, disk, "/data/logs".as_ref(), settings).unwrap();
+    store.append(vec![new_logs(1, &numbered(lines.collect()), None)]);
+    store.seal_all().unwrap();
+    store.snapshot(TENANT)
+}
+
+/// Runs a statistic of `took` in overlapping windows.
+fn statistics_with_memory(snapshot: &Snapshot, statistic: Statistic, memory_bytes: [u64; 2]) -> [CountResult; 2] {
+    let plan = &build_plan(snapshot, "{} | logfmt | unwrap took");
     let step = Duration::from_nanos(7_000);
     let request = CountRequest {
         plan,
@@ -486,7 +496,7 @@ fn statistics_with_memory(statistic: Statistic, memory_bytes: [u64; 2]) -> [Coun
         windows: Windows { first_end: Timestamp(NOW.0 + 100), step, count: 8, length: Duration::from_nanos(17_000) },
         range: TimeRange::ALL,
     };
-    memory_bytes.map(|bytes| count_lines(&snapshot, &request, &guard_with_memory(bytes)).unwrap())
+    memory_bytes.map(|bytes| count_lines(snapshot, &request, &guard_with_memory(bytes)).unwrap())
 }
 
 mod bounded {
@@ -501,8 +511,9 @@ mod bounded {
             (Statistic::First, 0.0),
             (Statistic::Last, 0.0),
         ];
+        let snapshot = many_durations();
         for (statistic, error) in cases {
-            let [exact, bounded] = statistics_with_memory(statistic, [64 * basics::MIB, 7 * basics::MIB]);
+            let [exact, bounded] = statistics_with_memory(&snapshot, statistic, [64 * basics::MIB, 3 * basics::MIB]);
             assert_eq!((exact.cut_short, bounded.cut_short), (None, None), "{statistic:?}");
             assert!(!exact.is_approximate);
             assert_eq!(bounded.is_approximate, matches!(statistic, Statistic::Quantile(_)), "{statistic:?}");

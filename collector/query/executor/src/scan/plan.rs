@@ -334,8 +334,10 @@ impl<'s> ReadPlan<'s> {
 
     /// The records of a row group whose streams may match, if they are few.
     fn possible_rows(&self, source: usize, guard: &QueryGuard) -> Result<Option<Arc<[usize]>>, Stop> {
-        let group = self.sources.group(source).filter(|_| self.sources.may_narrow());
-        let streams = group.and_then(|group| self.compiled.possible_streams(group, guard));
+        if !self.sources.may_narrow() {
+            return Ok(None);
+        }
+        let streams = self.sources.group(source).and_then(|group| self.compiled.possible_streams(group, guard));
         let Some(streams) = streams else { return Ok(None) };
         let batch = self.sources.batch(source, guard)?;
         let numbers = batch.stream_indexes();
