@@ -8,9 +8,9 @@ use executor::{ArrivalCursor, Cell, CutShort, PipelineRequest, PipelineRows, Que
 use executor::{Sequences, SlidingRequest, Windows};
 use logql::RangeResults;
 use model::{Amount, AmountKind, Environment, Signal, Value};
-use promql::{Engine, Series, Settings, Steps};
+use promql::{Engine, Settings, Steps};
 use record_store::{RecordStore, Snapshot};
-use rules::{Arrivals, LogMetric, Records, RuleError, SearchRequest, Table, TableCell};
+use rules::{Arrivals, LogMetric, LogSeries, Records, RuleError, SearchRequest, Table, TableCell};
 use rules::{SEARCH_GROUPS_MAX, SEARCH_LABEL_BYTES_MAX, SEARCH_ROWS_MAX};
 use std::sync::Arc;
 use std::time::Duration;
@@ -74,7 +74,7 @@ impl Records for StoredRecords<'_> {
         if response.has_more && table.rows.len() <= SEARCH_ROWS_MAX {
             return Err(RuleError::Limit("the search has too many matches for `context`; remove that pipe".to_owned()));
         }
-        Ok(Table { groups: result.groups, ..table })
+        Ok(Table { groups: result.groups, is_approximate: response.is_approximate, ..table })
     }
 
     fn slide(
@@ -94,7 +94,7 @@ impl Records for StoredRecords<'_> {
         ended.map_err(|error| RuleError::Store(error_chain(&error)))?.map(incomplete).map_or(Ok(()), Err)
     }
 
-    fn log_metric(&self, metric: &LogMetric, steps: Steps) -> Result<Vec<Series>, RuleError> {
+    fn log_metric(&self, metric: &LogMetric, steps: Steps) -> Result<LogSeries, RuleError> {
         let guard = (self.guard)();
         let snapshot = self.snapshot(Signal::Logs);
         let _regexes = guard.reserve(metric.regex_bytes as u64).map_err(|_| incomplete(CutShort::Memory))?;
@@ -119,8 +119,9 @@ impl Records for StoredRecords<'_> {
         let watch = guard.for_series();
         let settings = Settings { lookback_ms: 1, ..Settings::default() };
         let engine = Engine { source: &source, watch: &watch, workers: &watch, settings: &settings };
+        let is_approximate = counts.iter().any(|count| count.is_approximate);
         match engine.range(&metric.promql, steps)?.value {
-            promql::Value::Matrix(series) => Ok(series),
+            promql::Value::Matrix(series) => Ok(LogSeries { series, is_approximate }),
             promql::Value::Scalar { .. } | promql::Value::Text { .. } | promql::Value::Vector(_) => {
                 unreachable!("a range query gives a matrix")
             }
@@ -164,7 +165,7 @@ fn table_from_rows(rows: &PipelineRows) -> Table {
     match rows {
         PipelineRows::Table { columns, rows } if !rows.is_empty() => {
             let rows = rows.iter().map(|row| row.iter().map(to_table_cell).collect()).collect();
-            Table { columns: columns.clone(), rows, groups: Vec::new() }
+            Table { columns: columns.clone(), rows, ..Table::default() }
         }
         PipelineRows::Table { .. } | PipelineRows::Records(_) => Table::default(),
     }

@@ -20,6 +20,10 @@ use std::time::Duration;
 
 const ALERTS: &str = "ALERTS";
 const ACTIVE_SINCE: &str = "ALERTS_FOR_STATE";
+/// The annotation of an alert whose value is an estimate, and its text.
+const APPROXIMATE: &str = "approximate";
+const APPROXIMATE_TEXT: &str =
+    "Quantiles and distinct counts are within 1%. Raise collector.query.memory for exact values.";
 /// A restored alert that should have fired this long ago starts over: the process was down for at least that long.
 const ABSENCE_MAX_MS: i64 = 3_600_000;
 /// Senders need time to deliver again after a restart. Restored alerts wait this long for their series, or two
@@ -64,6 +68,8 @@ pub(crate) struct RuleState {
     rests_until: Duration,
     /// Why its last search did not evaluate all late records.
     late_error: Option<String>,
+    /// Its last result had estimates.
+    is_approximate: bool,
 }
 
 /// The part of a rule's state that passes to its successor when files are reloaded.
@@ -168,7 +174,7 @@ impl Group {
                 Ok(RuleQuery::Metrics(query)) => {
                     querier.ask(query, query_ms).map_err(RuleError::from).and_then(points_of)
                 }
-                Ok(RuleQuery::Logs(metric)) => log_points(metric, query_ms, querier),
+                Ok(RuleQuery::Logs(metric)) => state.log_points(&metric.clone(), query_ms, querier),
                 Ok(RuleQuery::Records(search)) => state.search(&search.clone(), self.interval, query_ms, querier),
                 Err(invalid) => Err(RuleError::Invalid(invalid.reason.clone())),
             };
@@ -281,17 +287,6 @@ impl Group {
     }
 }
 
-fn log_points(metric: &LogMetric, time_ms: i64, querier: &dyn Querier) -> Result<Vec<Point>, RuleError> {
-    let Some(records) = querier.records() else { return Ok(Vec::new()) };
-    let series = records.log_metric(metric, Steps { first_ms: time_ms, last_ms: time_ms, step_ms: 1_000 })?;
-    Ok(series
-        .into_iter()
-        .filter_map(|series: promql::Series| {
-            Some(Point { value: *series.samples.values.first()?, labels: series.labels, time_ms, histogram: None })
-        })
-        .collect())
-}
-
 /// What an evaluation writes: labels, and a number or a histogram in its place.
 type Samples = Vec<(LabelSet, (f64, Option<Arc<NativeHistogram>>))>;
 
@@ -382,7 +377,7 @@ impl RuleState {
     pub(crate) fn new(rule: Rule) -> RuleState {
         let error = rule.query.as_ref().err().map(|invalid| invalid.reason.clone());
         let (history, template_error, rests_until, late_error) = Default::default();
-        RuleState { rule, history, error, template_error, rests_until, late_error }
+        RuleState { rule, history, error, template_error, rests_until, late_error, is_approximate: false }
     }
 
     /// Takes over the history of its predecessor. Arrivals of log records say nothing about those of spans.
@@ -444,10 +439,33 @@ impl RuleState {
             // The next window must begin before this one ends.
             self.rests_until = self.rests_until.min(begun + search.window.saturating_sub(interval));
         }
-        let mut points = search.points(&table?, time_ms)?;
+        let table = table?;
+        self.is_approximate = table.is_approximate;
+        let mut points = search.points(&table, time_ms)?;
         points.retain(|point| matches!(self.rule.kind, RuleKind::Record(_)) || search.raises_alert(point.value));
         self.history.late.add_to(&mut points, time_ms);
         Ok(points)
+    }
+
+    fn log_points(&mut self, metric: &LogMetric, time_ms: i64, querier: &dyn Querier) -> Result<Vec<Point>, RuleError> {
+        let Some(records) = querier.records() else { return Ok(Vec::new()) };
+        let result = records.log_metric(metric, Steps { first_ms: time_ms, last_ms: time_ms, step_ms: 1_000 })?;
+        self.is_approximate = result.is_approximate;
+        let points = result.series.into_iter().filter_map(|series| {
+            Some(Point { value: *series.samples.values.first()?, labels: series.labels, time_ms, histogram: None })
+        });
+        Ok(points.collect())
+    }
+
+    fn annotations(&self, rule: &AlertRule, point: &Point, expander: &mut Expander<'_>) -> Vec<(String, String)> {
+        let mut annotations = Vec::new();
+        for (name, template) in &rule.annotations {
+            annotations.push((name.clone(), expander.expand(&rule.name, template, &point.labels, point_number(point))));
+        }
+        if self.is_approximate && annotations.iter().all(|(name, _)| name != APPROXIMATE) {
+            annotations.push((APPROXIMATE.to_owned(), APPROXIMATE_TEXT.to_owned()));
+        }
+        annotations
     }
 
     /// Prepares restored alerts for their first evaluation.
@@ -487,21 +505,8 @@ impl RuleState {
                         self.history.late.take_active_ms(&point.labels).map(|time_ms| (labels.clone(), time_ms)),
                     );
                     let value = point_number(point);
-                    if seen
-                        .insert(
-                            labels.clone(),
-                            (
-                                value,
-                                rule.annotations
-                                    .iter()
-                                    .map(|(name, template): &(String, Template)| {
-                                        (name.clone(), expander.expand(&rule.name, template, &point.labels, value))
-                                    })
-                                    .collect(),
-                            ),
-                        )
-                        .is_some()
-                    {
+                    let annotations = self.annotations(rule, point, expander);
+                    if seen.insert(labels.clone(), (value, annotations)).is_some() {
                         return Err(RuleError::Invalid(format!("two series produce the same alert: {labels:?}")));
                     }
                 }

@@ -43,7 +43,9 @@ pub use missing::MissingCollectors;
 pub use querier::Querier;
 pub use rule::{AlertRule, InvalidRule, Rule, RuleKind, RuleQuery};
 pub use rule_set::{ALERT_STATE_FORMAT, RuleSet};
-pub use search::{Arrivals, Curves, GroupTexts, Records, Search, SearchRequest, Sequences, Table, TableCell};
+pub use search::{
+    Arrivals, Curves, GroupTexts, LogSeries, Records, Search, SearchRequest, Sequences, Table, TableCell,
+};
 pub use template::{External, Notification, Template, TemplateError, strip_markup};
 pub use unit_test::{TestFile, TestReport};
 pub use url::url_query;

@@ -63,7 +63,16 @@ pub trait Records {
     ///
     /// # Errors
     /// Why not all lines were counted.
-    fn log_metric(&self, metric: &LogMetric, steps: Steps) -> Result<Vec<Series>, RuleError>;
+    fn log_metric(&self, metric: &LogMetric, steps: Steps) -> Result<LogSeries, RuleError>;
+}
+
+/// The result of a metric query in LogQL.
+#[derive(Debug, Default)]
+pub struct LogSeries {
+    /// Each has its samples at the steps.
+    pub series: Vec<Series>,
+    /// True when quantiles are estimates, within 1 %.
+    pub is_approximate: bool,
 }
 
 /// One evaluation of a search.
@@ -110,6 +119,8 @@ pub struct Table {
     pub rows: Vec<Vec<TableCell>>,
     /// Groups that have records, whether or not a `where` kept their rows.
     pub groups: Vec<GroupTexts>,
+    /// True when quantiles or distinct counts are estimates, within 1 %.
+    pub is_approximate: bool,
 }
 
 /// One value of a row.

@@ -61,8 +61,8 @@ impl<'a> BacktestSource<'a> {
         let query = match query {
             RuleQuery::Records(search) => return self.rows(search, steps),
             RuleQuery::Logs(metric) => {
-                let series =
-                    self.archive.records().map_or(Ok(Vec::new()), |records| records.log_metric(metric, steps))?;
+                let Some(records) = self.archive.records() else { return Ok(Vec::new()) };
+                let series = records.log_metric(metric, steps)?.series;
                 return self.hold(series.iter().map(series_bytes).sum()).map(|()| series);
             }
             RuleQuery::Metrics(query) => query,

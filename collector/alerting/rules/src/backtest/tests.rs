@@ -58,8 +58,8 @@ impl crate::Records for StoredData {
         Ok(Table::default())
     }
 
-    fn log_metric(&self, _: &crate::LogMetric, _: Steps) -> Result<Vec<Series>, RuleError> {
-        Ok(Vec::new())
+    fn log_metric(&self, _: &crate::LogMetric, _: Steps) -> Result<crate::LogSeries, RuleError> {
+        Ok(crate::LogSeries::default())
     }
 
     fn slide(

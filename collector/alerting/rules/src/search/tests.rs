@@ -10,7 +10,7 @@ pub(crate) fn table(text: &str) -> Table {
     let cell = |text: &str| TableCell { text: text.to_owned(), number: text.parse().ok() };
     let mut lines = text.lines().map(|line| line.split(','));
     let columns = lines.next().into_iter().flatten().map(Into::into).collect();
-    Table { columns, rows: lines.map(|cells| cells.map(cell).collect()).collect(), groups: Vec::new() }
+    Table { columns, rows: lines.map(|cells| cells.map(cell).collect()).collect(), ..Table::default() }
 }
 
 /// Counts its records, unless it has another answer.
@@ -82,7 +82,7 @@ impl Records for Store {
         Ok(())
     }
 
-    fn log_metric(&self, _: &LogMetric, _: Steps) -> Result<Vec<Series>, RuleError> {
+    fn log_metric(&self, _: &LogMetric, _: Steps) -> Result<LogSeries, RuleError> {
         panic!("these rules are searches")
     }
 }
@@ -459,4 +459,15 @@ fn the_sample_of_the_saved_state_opens() {
     let restored = collector.told(103).remove(0);
     assert_eq!((restored.active_ms, restored.fired_ms, restored.value), (101 * MINUTE, Some(102 * MINUTE), 1.0));
     assert_eq!((restored.labels.get("team"), restored.earliest_ms), ("cart", 20 * MINUTE));
+}
+
+#[test]
+fn an_alert_says_that_its_value_is_approximate_as_long_as_it_is() {
+    let mut collector = Collector::with("search: '| stats p99(took) as slow'");
+    for (minute, is_approximate) in [(1, false), (2, true), (3, false)] {
+        collector.store.result.replace(Some(Ok(Table { is_approximate, ..table("slow\n7") })));
+        collector.told(minute);
+        let annotations = &collector.rules.views()[0].rules[0].alerts[0].annotations;
+        assert_eq!(annotations.iter().any(|(name, _)| name == "approximate"), is_approximate);
+    }
 }

@@ -250,7 +250,10 @@ fn stored_values(
         Some(Cell::Value(value)) => std::slice::from_ref(value),
         _ => &[],
     });
-    Ok((values.filter_map(typed).take(limit).collect(), response.cut_short))
+    // An approximate `top` may lack values. A full list is marked as cut off anyway.
+    let is_incomplete = response.is_approximate && rows.len() < limit;
+    let cut_short = response.cut_short.or(is_incomplete.then_some(CutShort::Memory));
+    Ok((values.filter_map(typed).take(limit).collect(), cut_short))
 }
 
 fn typed(value: &Value) -> Option<TempoValue> {
