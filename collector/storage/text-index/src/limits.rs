@@ -50,6 +50,8 @@ pub(crate) const TABLE_PROBES_MAX: usize = 64;
 
 /// Shapes in one compressed block of a stored index.
 pub(crate) const SHAPES_PER_BLOCK: usize = 256;
+/// The same where each shape is stored without what it shares with the one before.
+pub(crate) const FRONT_CODED_SHAPES_PER_BLOCK: usize = 1_024;
 
 /// With more distinct words than this there is no index of words: it would take as many bytes as the texts, whose words
 /// are hardly repeated. The texts are scanned then.

@@ -6,11 +6,12 @@
 //!
 //! Start at [`ShapeIndex::encode`], then [`ShapeIndex::open`].
 
+mod front_coding;
 mod layout;
 mod list;
 
 use crate::error::StoredError;
-use crate::limits::{MERGED_SHAPES, SHAPE_BYTES_MAX, SHAPES_PER_BLOCK};
+use crate::limits::{FRONT_CODED_SHAPES_PER_BLOCK, MERGED_SHAPES, SHAPE_BYTES_MAX};
 use crate::shape_forms::ShapeForms;
 use crate::shape_matcher::{EscapedWords, NeedleSet, ShapeMatcher, ShapeVerdict};
 use crate::shape_text::ShapeText;
@@ -179,17 +180,16 @@ impl ShapeIndex {
     /// Calls `each` with the shapes of these numbers, which are ascending and below the count.
     pub fn for_some(&self, numbers: &[u32], each: &mut dyn FnMut(u32, &str)) -> Result<(), StoredError> {
         let mut unpacker = Unpacker::new(&self.bytes);
-        for wanted in
-            numbers.chunk_by(|a, b| shape_position(a) / SHAPES_PER_BLOCK == shape_position(b) / SHAPES_PER_BLOCK)
-        {
+        let per_block = self.layout.shapes_per_block;
+        for wanted in numbers.chunk_by(|a, b| shape_position(a) / per_block == shape_position(b) / per_block) {
             let Some(block) =
-                wanted.first().and_then(|number| self.layout.blocks.get(shape_position(number) / SHAPES_PER_BLOCK))
+                wanted.first().and_then(|number| self.layout.blocks.get(shape_position(number) / per_block))
             else {
                 continue;
             };
             let texts = unpack_block(&mut unpacker, block)?;
             for number in wanted {
-                if let Some(text) = texts.get(shape_position(number) % SHAPES_PER_BLOCK) {
+                if let Some(text) = texts.get(shape_position(number) % per_block) {
                     each(*number, text);
                 }
             }
@@ -208,7 +208,7 @@ fn unpack_block(unpacker: &mut Unpacker<'_>, block: &PackedRange) -> Result<Shap
     texts.ok_or(StoredError::Damaged { what: WHAT, offset: block.offset })
 }
 
-const _: () = assert!(SHAPES_PER_BLOCK * (SHAPE_BYTES_MAX + 1) < MERGED_SHAPES.text_bytes_max);
+const _: () = assert!(FRONT_CODED_SHAPES_PER_BLOCK * (SHAPE_BYTES_MAX + 1) < MERGED_SHAPES.text_bytes_max);
 
 #[cfg(test)]
 mod tests;

@@ -1,20 +1,29 @@
 //! The layout of the stored shapes.
 
+use super::front_coding;
 use super::list::END;
 use crate::error::{StoredError, check_sum, length_at, number_at};
-use crate::limits::{MERGED_SHAPES, SHAPE_BYTES_MAX, SHAPES_PER_BLOCK, WORD_BLOCK_BYTES_MAX, WORD_BLOCKS_MAX};
+use crate::limits::{
+    FRONT_CODED_SHAPES_PER_BLOCK, MERGED_SHAPES, SHAPE_BYTES_MAX, SHAPES_PER_BLOCK, WORD_BLOCK_BYTES_MAX,
+    WORD_BLOCKS_MAX,
+};
 use crate::splitter::SPLITTER_VERSION;
 use zstd::bulk::{Compressor, Decompressor};
 
 const WHAT: &str = "shape index";
 const MAGIC: &[u8; 8] = b"OTRSHAPE";
-const VERSION: u32 = 3;
+/// Blocks hold whole shapes.
+const PLAIN_VERSION: u32 = 3;
+const FRONT_CODED_VERSION: u32 = 4;
+/// Front-coded blocks are small, so a higher level of zstd costs little. It saves a seventh.
+const FRONT_CODED_ZSTD_LEVEL: i32 = 6;
 const HEADER_BYTES: usize = 24;
 const ENTRY_BYTES: usize = 12;
 
 #[derive(Debug)]
 pub(super) struct Layout {
     pub(super) count: u32,
+    pub(super) shapes_per_block: usize,
     pub(super) blocks: Vec<PackedRange>,
     /// The blocks of the index of words; none when there is no such index.
     pub(super) words: Vec<PackedRange>,
@@ -27,6 +36,7 @@ pub(super) struct PackedRange {
     packed_bytes: usize,
     pub(super) plain_bytes: usize,
     sum: u32,
+    is_front_coded: bool,
     /// Shapes in a block; 0 for a block of words.
     pub(super) entries: usize,
 }
@@ -48,6 +58,11 @@ impl<'a> Unpacker<'a> {
         let packed = self.bytes.get(block.offset..).and_then(|rest| rest.get(..block.packed_bytes));
         let packed = packed.ok_or_else(damaged)?;
         check_sum(what, block.offset, packed, block.sum)?;
+        if block.is_front_coded {
+            let bytes_max = block.plain_bytes + block.entries * front_coding::DIGITS_MAX;
+            let coded = self.zstd.decompress(packed, bytes_max).map_err(|_| damaged())?;
+            return front_coding::decode(&coded, block.plain_bytes).ok_or_else(damaged);
+        }
         self.zstd.decompress(packed, block.plain_bytes).map_err(|_| damaged())
     }
 }
@@ -59,6 +74,7 @@ fn read_entry(bytes: &[u8], at: usize, offset: usize) -> Result<PackedRange, Sto
         packed_bytes: length_at(WHAT, bytes, at)?,
         plain_bytes: length_at(WHAT, bytes, at + 4)?,
         sum: number_at(WHAT, bytes, at + 8)?,
+        is_front_coded: false,
         entries: 0,
     })
 }
@@ -80,19 +96,30 @@ pub(super) fn encode(texts: &[&str], words: Vec<Vec<u8>>, zstd_level: i32) -> Ve
     let count = u32::try_from(texts.len()).ok().filter(|count| *count <= MERGED_SHAPES.count_max);
     let count = count.expect("no more shapes than a table takes");
     let mut out = MAGIC.to_vec();
-    for number in [VERSION, SPLITTER_VERSION, count, u32::try_from(words.len()).expect("blocks of words are few")] {
+    let is_front_coded = front_coding::pays_off(texts);
+    let version = if is_front_coded { FRONT_CODED_VERSION } else { PLAIN_VERSION };
+    let zstd_level = if is_front_coded { zstd_level.max(FRONT_CODED_ZSTD_LEVEL) } else { zstd_level };
+    for number in [version, SPLITTER_VERSION, count, u32::try_from(words.len()).expect("blocks of words are few")] {
         out.extend_from_slice(&number.to_le_bytes());
     }
     let mut zstd = Compressor::new(zstd_level).expect("zstd accepts any level");
     let mut blocks = Vec::new();
-    for plain in texts.chunks(SHAPES_PER_BLOCK).map(plain_block).chain(words) {
-        let packed = zstd.compress(&plain).expect("memory takes what is written to it");
-        out.extend_from_slice(&entry(&packed, plain.len()));
+    let shapes = texts.chunks(shapes_per_block(version)).map(|texts| {
+        let plain_bytes = texts.iter().map(|text| text.len() + 1).sum();
+        (plain_bytes, if is_front_coded { front_coding::encode(texts) } else { plain_block(texts) })
+    });
+    for (plain_bytes, block) in shapes.chain(words.into_iter().map(|block| (block.len(), block))) {
+        let packed = zstd.compress(&block).expect("memory takes what is written to it");
+        out.extend_from_slice(&entry(&packed, plain_bytes));
         blocks.extend_from_slice(&packed);
     }
     out.extend_from_slice(&crc32c::crc32c(&out).to_le_bytes());
     out.extend_from_slice(&blocks);
     out
+}
+
+fn shapes_per_block(version: u32) -> usize {
+    if version == FRONT_CODED_VERSION { FRONT_CODED_SHAPES_PER_BLOCK } else { SHAPES_PER_BLOCK }
 }
 
 fn plain_block(texts: &[&str]) -> Vec<u8> {
@@ -113,8 +140,8 @@ impl Layout {
         }
         let version = number_at(WHAT, bytes, 8)?;
         let splitter = number_at(WHAT, bytes, 12)?;
-        if version != VERSION {
-            return Err(StoredError::Version { what: WHAT, found: version, known: VERSION });
+        if !matches!(version, PLAIN_VERSION | FRONT_CODED_VERSION) {
+            return Err(StoredError::Version { what: WHAT, found: version, known: FRONT_CODED_VERSION });
         }
         if splitter != SPLITTER_VERSION {
             return Err(StoredError::Version { what: WHAT, found: splitter, known: SPLITTER_VERSION });
@@ -126,14 +153,16 @@ impl Layout {
         let entries = usize::try_from(count).map_err(|_| damaged_at(16))?;
         let words =
             Some(length_at(WHAT, bytes, 20)?).filter(|words| *words <= WORD_BLOCKS_MAX).ok_or(damaged_at(20))?;
-        let head_bytes = HEADER_BYTES + (entries.div_ceil(SHAPES_PER_BLOCK) + words) * ENTRY_BYTES;
+        let shapes_per_block = shapes_per_block(version);
+        let head_bytes = HEADER_BYTES + (entries.div_ceil(shapes_per_block) + words) * ENTRY_BYTES;
         let sum = number_at(WHAT, bytes, head_bytes)?;
         check_sum(WHAT, 0, &bytes[..head_bytes], sum)?;
-        let mut layout = Layout { count, blocks: Vec::new(), words: Vec::new() };
+        let mut layout = Layout { count, shapes_per_block, blocks: Vec::new(), words: Vec::new() };
         let mut offset = head_bytes + 4;
-        for (at, first) in (HEADER_BYTES..head_bytes).step_by(ENTRY_BYTES).zip((0..).step_by(SHAPES_PER_BLOCK)) {
+        for (at, first) in (HEADER_BYTES..head_bytes).step_by(ENTRY_BYTES).zip((0..).step_by(shapes_per_block)) {
             let mut index = read_entry(bytes, at, offset)?;
-            index.entries = SHAPES_PER_BLOCK.min(entries.saturating_sub(first));
+            index.entries = shapes_per_block.min(entries.saturating_sub(first));
+            index.is_front_coded = version == FRONT_CODED_VERSION && index.entries > 0;
             let (blocks, bytes_max) = match index.entries {
                 0 => (&mut layout.words, WORD_BLOCK_BYTES_MAX),
                 entries => (&mut layout.blocks, entries * (SHAPE_BYTES_MAX + 1)),
@@ -161,10 +190,11 @@ fn damaged_at(offset: usize) -> StoredError {
 pub(super) fn repair_checksums(bytes: &mut [u8]) {
     let count = length_at(WHAT, bytes, 16).unwrap_or(usize::MAX);
     let words = length_at(WHAT, bytes, 20).unwrap_or(usize::MAX);
-    if count > bytes.len() * SHAPES_PER_BLOCK || words > WORD_BLOCKS_MAX {
+    let shapes_per_block = shapes_per_block(number_at(WHAT, bytes, 8).unwrap_or(PLAIN_VERSION));
+    if count > bytes.len() * shapes_per_block || words > WORD_BLOCKS_MAX {
         return;
     }
-    let head_bytes = HEADER_BYTES + (count.div_ceil(SHAPES_PER_BLOCK) + words) * ENTRY_BYTES;
+    let head_bytes = HEADER_BYTES + (count.div_ceil(shapes_per_block) + words) * ENTRY_BYTES;
     let mut offset = head_bytes + 4;
     for at in (HEADER_BYTES..head_bytes).step_by(ENTRY_BYTES) {
         let Ok(length) = length_at(WHAT, bytes, at) else { return };
