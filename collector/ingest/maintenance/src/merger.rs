@@ -11,6 +11,8 @@ use std::time::Duration;
 const IDLE_INTERVAL: Duration = Duration::from_secs(1);
 /// Indexes are prefetched when no part was written for this long. While parts keep coming, most are merged before a query reads them.
 const QUIET: Duration = Duration::from_secs(3);
+/// How often the cached indexes of deleted parts are freed. A merge frees those of its inputs at once, unless a query holds them.
+const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The body of the thread.
 pub struct Merger {
@@ -24,6 +26,7 @@ struct MergeSchedule {
     retry_at: Duration,
     newest_part: Option<PartId>,
     prefetch_at: Option<Duration>,
+    sweep_at: Duration,
 }
 
 impl Merger {
@@ -35,6 +38,7 @@ impl Merger {
             retry_at: Duration::ZERO,
             newest_part: None,
             prefetch_at: None,
+            sweep_at: Duration::ZERO,
         });
         Merger { stores: stores.collect() }
     }
@@ -75,6 +79,10 @@ impl MergeSchedule {
                 self.retry_at = self.clock.monotonic() + RETRY_INTERVAL;
                 self.plan.log_failure(error, "parts could not be merged; they are left unchanged");
             }
+        }
+        if begun >= self.sweep_at || matches!(outcome, Ok(MergeOutcome::Merged(_))) {
+            self.sweep_at = begun + SWEEP_INTERVAL;
+            self.plan.store.lifecycle().sweep_cache();
         }
         matches!(outcome, Ok(MergeOutcome::Merged(_) | MergeOutcome::Damaged { .. } | MergeOutcome::Overtaken))
     }

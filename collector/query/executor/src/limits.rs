@@ -98,8 +98,10 @@ pub(crate) const FETCHED_PAGES_MAX: usize = 4;
 pub(crate) const COUNTS_BYTES_MAX: u64 = 64 << 20;
 /// Such a response and its decoded form take about this many times its size.
 pub(crate) const COUNTS_MEMORY_PER_BYTE: u64 = 4;
-/// A row group is opened for only some streams if they have at most one in this many of its records. Picking a record takes
+/// A row group is opened for only some streams or fields if they have at most one in this many of its records. Picking a record takes
 /// about this many times as long as decoding one among all.
 pub(crate) const NARROWED_SHARE: usize = 5;
+/// If at most one in this many records has the fields that a filter needs, their streams are not consulted.
+pub(crate) const VERY_FEW_SHARE: usize = 12;
 /// A sample ends when its records come from this many row groups. Reading a record from another one takes milliseconds.
 pub(crate) const SAMPLED_GROUPS_MAX: usize = 1_000;

@@ -1,7 +1,7 @@
 //! The body, whatever its type.
 
 use super::bitmap::RowBitmap;
-use super::shredded::possible_lines;
+use super::shredded::prefilter_lines;
 use super::slice::Slice;
 use super::value_test::{ValueTest, WORK_PER_VALUE, stored_passes, texts_that_pass};
 use crate::guard::{QueryGuard, Stop};
@@ -9,6 +9,7 @@ use crate::limits::SPARSE_CANDIDATES;
 use arrow_array::Array;
 use engine::UnshapedLines;
 use model::ValueKind;
+use record_store::RecordColumns;
 
 /// The undecided records whose string passes. Each of them has a string.
 fn open_that_pass(
@@ -18,11 +19,21 @@ fn open_that_pass(
     guard: &QueryGuard,
 ) -> Result<RowBitmap, Stop> {
     let Some(unshaped) = only_unshaped(slice, open) else { return in_columns(test, slice, open, guard) };
-    open.try_retain(|row| {
-        let text = unshaped.line(slice.rows().start + row).expect("it has no shape");
-        guard.spend(WORK_PER_VALUE + text.len())?;
-        test.guarded_text(text, guard)
-    })
+    let start = slice.rows().start;
+    let [first, end] = [start, slice.rows().end].map(|border| unshaped.rows().partition_point(|row| *row < border));
+    let rows = &unshaped.rows()[first..end];
+    let picked = Slice::new(RecordColumns::from_batch(unshaped.batch()), first..end);
+    let picked_open = RowBitmap::first(rows.len()).retain(|index| open.has(rows[index] - start));
+    let picked_passed = in_columns(test, picked, picked_open, guard)?;
+    // Reading the whole batch reports the damage.
+    if unshaped.batch().damage().is_some() {
+        return in_columns(test, slice, open, guard);
+    }
+    let mut passed = RowBitmap::EMPTY;
+    for index in picked_passed.rows() {
+        passed.set(rows[index] - start);
+    }
+    Ok(passed)
 }
 
 /// The few lines without a shape, if all undecided records are among them. A stack trace has many common words, so that
@@ -38,9 +49,14 @@ fn only_unshaped<'a>(slice: Slice<'a>, open: RowBitmap) -> Option<&'a UnshapedLi
 
 /// Like [`open_that_pass`], from the columns of the whole batch.
 fn in_columns(test: &impl ValueTest, slice: Slice<'_>, open: RowBitmap, guard: &QueryGuard) -> Result<RowBitmap, Stop> {
+    let known = prefilter_lines(test, slice, open, guard)?;
+    Ok(known.passed.or(in_texts(test, slice, known.open, guard)?))
+}
+
+/// Like [`open_that_pass`], from the texts of the records.
+fn in_texts(test: &impl ValueTest, slice: Slice<'_>, open: RowBitmap, guard: &QueryGuard) -> Result<RowBitmap, Stop> {
     let columns = slice.columns();
     let rows = slice.rows();
-    let open = possible_lines(test, slice, open, guard)?;
     if open.is_empty() {
         return Ok(open);
     }
@@ -104,7 +120,9 @@ pub(crate) fn body(
     let Some(kinds) = kinds else { return Ok(passed) };
     let others = candidates.and_not(strings).retain(|row| kinds[row] != ValueKind::Empty as u8);
     let start = slice.rows().start;
-    let others = possible_lines(test, slice, others, guard)?.try_retain(|row| {
+    // The strings of a map are searched without the escapes and keys of its text form, so all must be tested.
+    let known = prefilter_lines(test, slice, others, guard)?;
+    let others = known.passed.or(known.open).try_retain(|row| {
         let row = start + row;
         stored_passes(test, columns.body_kind(row), columns.line(row), guard)
     })?;

@@ -16,11 +16,13 @@ use super::service_label::ServiceLabelTest;
 use super::slice::Slice;
 use super::stream::stream;
 use super::text::TextTest;
-use super::value_test::{ValueTest, scalars_that_pass};
+use super::value_test::{ValueTest, scalars_that_pass, stored_passes};
 use crate::error::QueryError;
 use crate::guard::{QueryGuard, Stop};
+use arrow_buffer::BooleanBuffer;
 use engine::StoredGroup;
-use model::{Comparison, Field, Filter, RecordField, TimeRange};
+use model::{Comparison, Field, Filter, RecordField, TimeRange, ValueKind};
+use record_store::RecordColumns;
 
 /// A filter compiled for use on many slices.
 #[derive(Debug)]
@@ -95,6 +97,11 @@ impl CompiledFilter {
     /// For each stream of its part, whether its records in a row group may match. `None` when those of all streams may.
     pub fn possible_streams(&self, group: &StoredGroup, guard: &QueryGuard) -> Option<Vec<bool>> {
         inventory::possible_streams(&self.root, group, guard)
+    }
+
+    /// The only records of a row group that have the fields which a match needs. `None` when all records may.
+    pub fn possible_rows(&self, group: &StoredGroup) -> Option<BooleanBuffer> {
+        inventory::possible_rows(&self.root, group)
     }
 
     /// Words that occur somewhere in every matching record. None if that is not obvious.
@@ -233,6 +240,7 @@ impl Condition {
             }
             Condition::Text(field, test) if is_id(field) => test.index().is_none_or(|index| index.may_be_in_ids(group)),
             Condition::Equals(field, test) if is_id(field) => may_hold_words(group, test.keys()),
+            Condition::Equals(Field::EventName, test) => may_have_event_name(group, test, guard),
             // A string that is in one column alone has its words among those of values.
             Condition::Equals(Field::Attribute(key) | Field::Scoped(_, key), test)
                 if group.has_strings_in_column_only(key) =>
@@ -316,6 +324,13 @@ impl Condition {
 /// Whether the group's values may hold these words. An unreadable index rules nothing out.
 fn may_hold_words(group: &StoredGroup, keys: &[u64]) -> bool {
     group.may_hold_value_words(keys).unwrap_or(true)
+}
+
+/// Whether an event name of a row group may pass. Every chart searches its range for marks, so this reads only a dictionary.
+fn may_have_event_name(group: &StoredGroup, test: &EqualsTest, guard: &QueryGuard) -> bool {
+    let batch = group.clone().open();
+    let Some(names) = RecordColumns::from_batch(&batch).distinct_event_names() else { return true };
+    names.iter().flatten().any(|name| stored_passes(test, ValueKind::Str, name, guard) != Ok(false))
 }
 
 /// True for fields that hold an id and nothing else.

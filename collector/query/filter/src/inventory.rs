@@ -1,6 +1,7 @@
 //! Rules out a row group by its streams, and by the attributes and fields that it lacks.
 //!
-//! A filter is evaluated once for each stream, in three-valued logic: a condition that depends on the record is unknown.
+//! A filter is evaluated in three-valued logic: a condition that depends on the record is unknown. That is done once for
+//! the whole row group, and then for each stream if streams matter.
 //!
 //! Start at [`may_match`].
 
@@ -9,6 +10,7 @@ use super::compiled::{Condition, Node};
 use super::exists::ExistsTest;
 use super::value_test::{ValueTest, WORK_PER_VALUE, any_passes, stored_passes};
 use crate::guard::{QueryGuard, Stop};
+use arrow_buffer::BooleanBuffer;
 use engine::StoredGroup;
 use model::{AttributeScope, Field, Stream, ValueKind};
 
@@ -18,14 +20,39 @@ type Verdict = Result<Option<bool>, Stop>;
 /// The records of one stream in one row group.
 struct StreamRecords<'a> {
     group: &'a StoredGroup,
-    stream: &'a Stream,
+    /// `None` for the records of all streams.
+    stream: Option<&'a Stream>,
     guard: &'a QueryGuard,
 }
 
 /// False when no record of a row group matches. A stop is left for the scan to notice.
 pub(crate) fn may_match(root: &Node, group: &StoredGroup, guard: &QueryGuard) -> bool {
-    matches!(root, Node::All)
-        || group.may_have_stream(&mut |stream| StreamRecords { group, stream, guard }.evaluate(root) != Ok(Some(false)))
+    let all = StreamRecords { group, stream: None, guard };
+    if !all.may_match(root) {
+        return false;
+    }
+    !depends_on_streams(root)
+        || group.may_have_stream(&mut |stream| StreamRecords { stream: Some(stream), ..all }.may_match(root))
+}
+
+/// The only records of a row group that have the fields which a match needs. `None` when all records may.
+pub(crate) fn possible_rows(node: &Node, group: &StoredGroup) -> Option<BooleanBuffer> {
+    match node {
+        Node::All | Node::Nothing | Node::Not(_) => None,
+        Node::And(parts) => parts.iter().filter_map(|part| possible_rows(part, group)).reduce(|all, rows| &all & &rows),
+        Node::Or(parts) => {
+            let (first, others) = parts.split_first()?;
+            let mut any = possible_rows(first, group)?;
+            for part in others {
+                any = &any | &possible_rows(part, group)?;
+            }
+            Some(any)
+        }
+        Node::Condition(condition) => {
+            let Some(Field::BodyPath(path)) = condition.field() else { return None };
+            group.rows_with_field(path.as_str())
+        }
+    }
 }
 
 /// For each stream of a part, whether its records in a row group may match. `None` when those of all streams may.
@@ -33,7 +60,7 @@ pub(crate) fn possible_streams(root: &Node, group: &StoredGroup, guard: &QueryGu
     if !depends_on_streams(root) {
         return None;
     }
-    group.passing_streams(&mut |stream| StreamRecords { group, stream, guard }.evaluate(root) != Ok(Some(false)))
+    group.passing_streams(&mut |stream| StreamRecords { group, stream: Some(stream), guard }.may_match(root))
 }
 
 fn depends_on_streams(node: &Node) -> bool {
@@ -48,6 +75,10 @@ fn depends_on_streams(node: &Node) -> bool {
 }
 
 impl StreamRecords<'_> {
+    fn may_match(&self, root: &Node) -> bool {
+        self.evaluate(root) != Ok(Some(false))
+    }
+
     fn evaluate(&self, node: &Node) -> Verdict {
         let (parts, decisive) = match node {
             Node::All => return Ok(Some(true)),
@@ -76,7 +107,7 @@ impl StreamRecords<'_> {
             | Condition::Duration(_)
             | Condition::Level(_)
             | Condition::Anywhere(_) => Ok(None),
-            Condition::ServiceLabel(test) => test.passes(self.stream, self.guard).map(Some),
+            Condition::ServiceLabel(test) => self.stream.map(|stream| test.passes(stream, self.guard)).transpose(),
             Condition::Text(field, test) => self.evaluate_field(field, &**test),
             Condition::Equals(field, test) => self.evaluate_field(field, &**test),
             Condition::OneOf(field, test) => self.evaluate_field(field, &**test),
@@ -91,12 +122,15 @@ impl StreamRecords<'_> {
 
     fn evaluate_field(&self, field: &Field, test: &impl ValueTest) -> Verdict {
         let StreamRecords { group, stream, guard } = *self;
+        if let Field::BodyPath(path) = field {
+            return Ok(if group.may_have_field(path.as_str()) { None } else { Some(false) });
+        }
+        let Some(stream) = stream else { return Ok(None) };
         let passes = match field {
             Field::Attribute(key) | Field::Scoped(AttributeScope::Record, key) if group.may_have_attribute(key) => {
                 return Ok(None);
             }
-            Field::BodyPath(path) if group.may_have_field(path.as_str()) => return Ok(None),
-            Field::BodyPath(_) | Field::Scoped(AttributeScope::Record, _) => false,
+            Field::Scoped(AttributeScope::Record, _) => false,
             Field::Attribute(key) => inherited_passes(key, test, stream, guard)?,
             Field::Scoped(scope, key) => any_passes(test, scope.in_stream(stream, key), guard)?,
             Field::Service => match stream.service() {
@@ -105,6 +139,7 @@ impl StreamRecords<'_> {
             },
             Field::Time
             | Field::Body
+            | Field::BodyPath(_)
             | Field::ScopeName
             | Field::Level
             | Field::TraceId

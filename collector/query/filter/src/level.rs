@@ -3,9 +3,11 @@
 use super::bitmap::RowBitmap;
 use super::field::nonempty_strings;
 use super::slice::Slice;
-use super::value_test::{ValueTest, scalars_that_pass};
+use super::value_test::{ValueTest, scalars_that_pass, stored_passes};
 use crate::guard::{QueryGuard, Stop};
-use model::{Level, Severity};
+use arrow_array::Array;
+use engine::Strings;
+use model::{Level, Severity, ValueKind};
 
 /// Severities, 0 (none) among them.
 const SEVERITIES: usize = 25;
@@ -44,6 +46,20 @@ pub(crate) fn level(
     guard: &QueryGuard,
 ) -> Result<RowBitmap, Stop> {
     let named = BySeverity::new(|level| test.text(level.name())).rows(slice, candidates, guard)?;
+    if let Some(Strings::Distinct { numbers, values }) = slice.columns().coded_severity_texts()
+        && values.len() <= SEVERITIES
+        && numbers.null_count() == 0
+    {
+        let mut passing = [false; SEVERITIES];
+        for (passes, text) in passing.iter_mut().zip(values.iter().flatten()) {
+            *passes = !text.is_empty() && stored_passes(test, ValueKind::Str, text, guard)?;
+        }
+        if !passing.contains(&true) {
+            return Ok(named);
+        }
+        let codes = &numbers.values()[slice.rows()];
+        return Ok(named.or(scalars_that_pass(candidates, guard, |row| passing[codes[row].cast_unsigned() as usize])?));
+    }
     let open = candidates.and_not(named);
     Ok(named.or(nonempty_strings(test, slice.columns().severity_texts(), slice, open, guard)?))
 }

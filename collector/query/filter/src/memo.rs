@@ -36,6 +36,8 @@ pub(crate) struct SearchedLines {
     pub(crate) columns: u128,
     /// The records that may hold the piece; `None` before the skeletons were searched.
     pub(crate) found: Option<BooleanBuffer>,
+    /// Those of them that pass, because a value has the piece as a word.
+    pub(crate) passed: Option<BooleanBuffer>,
 }
 
 /// Which of some strings pass.
@@ -88,7 +90,8 @@ impl Memo {
     /// The search in the shredded lines of a row group, which the caller continues.
     pub(crate) fn lines(&self, group: u64) -> RefMut<'_, SearchedLines> {
         RefMut::map(self.lines.borrow_mut(), |known| {
-            if known.len() >= OPEN_GROUPS_MAX && !known.contains_key(&group) {
+            // The lines without a shape of a row group are a batch of their own.
+            if known.len() >= 2 * OPEN_GROUPS_MAX && !known.contains_key(&group) {
                 known.clear();
             }
             known.entry(group).or_default()

@@ -33,6 +33,17 @@ pub(crate) fn known_stream(
     }
     guard.spend(candidates.count())?;
     let streams = &batch.stream_indexes()[slice.rows()];
+    // In the head, the streams take turns from record to record.
+    if batch.is_sorted() && batch.streams().len() <= candidates.count() {
+        let mut verdicts = Vec::with_capacity(batch.streams().len());
+        for stream in batch.streams() {
+            verdicts.push(passes(stream)?);
+        }
+        if !verdicts.contains(&true) {
+            return Ok(RowBitmap::EMPTY);
+        }
+        return Ok(candidates.retain(|row| verdicts[streams[row] as usize]));
+    }
     let mut of_part = memo.zip(batch.group()).map(|(memo, group)| memo.streams(group.part_key()));
     let mut of_slice = Vec::new();
     let verdicts = of_part.as_deref_mut().unwrap_or(&mut of_slice);

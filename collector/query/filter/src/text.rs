@@ -36,6 +36,8 @@ pub(crate) struct TextTest {
     in_bools: [bool; 2],
     /// Arrays, maps and bytes are searched in their text form.
     is_of_text_form: bool,
+    /// See [`ValueTest::is_one_word`].
+    is_one_word: bool,
     memo: Memo,
 }
 
@@ -63,7 +65,8 @@ impl TextTest {
         let Term { text, is_open_start, is_open_end } = term;
         let needle = Needle { text, is_open_start: *is_open_start, is_open_end: *is_open_end };
         let matcher = TextMatcher::Term(Box::new(Matcher::new(needle)));
-        TextTest::new(matcher, Prefilter::new(text), Some(IndexTest::exact(needle)), parse_number(term))
+        let test = TextTest::new(matcher, Prefilter::new(text), Some(IndexTest::exact(needle)), parse_number(term));
+        TextTest { is_one_word: text.bytes().all(|byte| byte.is_ascii_alphabetic()), ..test }
     }
 
     /// The index knows folded texts, so it is asked for what folding keeps of the term.
@@ -103,7 +106,16 @@ impl TextTest {
 
     fn new(matcher: TextMatcher, prefilter: Prefilter, index: Option<IndexTest>, number: Option<Number>) -> TextTest {
         let in_bools = [matcher.is_match("false"), matcher.is_match("true")];
-        TextTest { in_bools, matcher, prefilter, index, number, is_of_text_form: false, memo: Memo::default() }
+        TextTest {
+            in_bools,
+            matcher,
+            prefilter,
+            index,
+            number,
+            is_of_text_form: false,
+            is_one_word: false,
+            memo: Memo::default(),
+        }
     }
 
     /// The same search for [`model::TextTarget::Printed`].
@@ -190,6 +202,10 @@ impl ValueTest for TextTest {
 
     fn piece(&self) -> Option<&str> {
         Some(&*self.prefilter.unbroken).filter(|piece| !piece.is_empty())
+    }
+
+    fn is_one_word(&self) -> bool {
+        self.is_one_word
     }
 
     fn index(&self) -> Option<&IndexTest> {

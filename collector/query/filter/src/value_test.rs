@@ -71,6 +71,11 @@ pub(crate) trait ValueTest: Sized {
         None
     }
 
+    /// True when [`ValueTest::piece`] is a word of ASCII letters, and every text with that word passes.
+    fn is_one_word(&self) -> bool {
+        false
+    }
+
     /// The test for a part's index. Most operators have none.
     fn index(&self) -> Option<&IndexTest> {
         None

@@ -56,6 +56,10 @@ pub(crate) const LARGE_FIELD_SHARE: u64 = 64;
 pub(crate) const SHARED_COLUMNS_PER_KIND: usize = 8;
 /// Most names of rare fields, and of rare attributes, that the index lists for a row group. With more, it may have any.
 pub(crate) const LISTED_NAMES_MAX: usize = 4_096;
+/// Most runs of one field in the directory of a row group. A more scattered field is found by the skeletons.
+pub(crate) const FIELD_RUNS_MAX: usize = 128;
+/// A directory has at most one run for this many records, which keeps it below a byte for each.
+pub(crate) const RECORDS_PER_FIELD_RUN_MIN: usize = 3;
 /// Most row groups that are clustered together. A search for the newest records opens all of them.
 pub const STRIPE_GROUPS_MAX: usize = 24;
 /// A merge clusters the records of a part again if it has fewer row groups than this.
@@ -72,6 +76,8 @@ pub(crate) const SHREDDED_TEXT_COPIES: u64 = 4;
 /// In a row group, the columns of fields have slots of at most this many times the limit of its text. With that, the
 /// memory for queries holds one row group under any budget.
 pub(crate) const BODY_SLOT_BYTES_PER_TEXT_BYTE: u64 = 4;
+/// Lines without a shape are read on their own if at most one in this many lacks one.
+pub(crate) const LINES_PER_UNSHAPED_MIN: usize = 3;
 /// A field with a longer path stays in the skeletons.
 pub(crate) const BODY_PATH_BYTES_MAX: usize = 256;
 /// A seal chooses those columns from a sample of this many records.

@@ -70,6 +70,10 @@ impl PartKind for SeriesKind {
         self.context.part(disk.clone(), dir, files)
     }
 
+    fn sweep_cache(&self) {
+        self.context.sweep_cache();
+    }
+
     fn verify(part: &LiveSeriesPart) -> Result<Option<String>, PartError> {
         let samples = part.part().verify()?;
         let expected = part.entry().records;

@@ -86,6 +86,16 @@ impl<'a> RecordColumns<'a> {
         (self.signal == Signal::Logs).then(|| own(self.batch, logs::SEVERITY_TEXT))
     }
 
+    /// Like [`RecordColumns::severity_texts`], with their dictionary if they are stored with one.
+    pub fn coded_severity_texts(&self) -> Option<engine::Strings<'a>> {
+        (self.signal == Signal::Logs).then(|| self.batch.own_strings(logs::SEVERITY_TEXT))
+    }
+
+    /// The distinct event names of a row group of logs; `None` if only its records tell.
+    pub fn distinct_event_names(&self) -> Option<StringArray> {
+        if self.signal == Signal::Logs { self.batch.own_distinct(logs::EVENT_NAME) } else { None }
+    }
+
     /// The severity text of a record; empty for none.
     pub fn severity_text(&self, row: usize) -> &'a str {
         self.severity_texts().map_or("", |texts| texts.value(row))

@@ -10,12 +10,14 @@
 //!
 //! The row groups of a clustered part overlap too much to stay open together. So each is read to its end once it is opened.
 //!
-//! Where a filter leaves few streams of a row group, only their records are opened. They are neighbours, so most pages stay packed.
+//! Where a filter needs a rare field, or leaves few streams of a row group, only those records are opened. They are neighbours, so
+//! most pages stay packed.
 
 use super::fetched::NewPage;
 use super::sources::Sources;
-use crate::limits::{NARROWED_SHARE, WORK_PER_GROUP};
+use crate::limits::{NARROWED_SHARE, VERY_FEW_SHARE, WORK_PER_GROUP};
 use crate::sequences::{Sequences, may_exceed};
+use arrow_buffer::{BooleanBuffer, BooleanBufferBuilder};
 use basics::Timestamp;
 use engine::{Batch, StoredGroup};
 use filter::{CompiledFilter, QueryGuard, RowBitmap, Slice, Stop};
@@ -295,14 +297,16 @@ impl<'s> ReadPlan<'s> {
             let is_in_vain = unread.is_closed
                 && self.sources.group(unread.source).is_some_and(|group| !self.compiled.may_match(group, guard));
             if is_in_vain {
-                guard.spend(WORK_PER_GROUP)?;
-                self.sources.note_in_vain();
-                self.unread.pop();
+                self.rule_out(guard)?;
                 continue;
             }
             if unread.is_closed {
                 let source = unread.source;
                 let only = self.possible_rows(source, guard)?;
+                if only.as_ref().is_some_and(|rows| rows.is_empty()) {
+                    self.rule_out(guard)?;
+                    continue;
+                }
                 let batch = self.sources.narrowed_batch(source, only.as_ref(), guard)?;
                 let has_match = !self.is_rare || self.has_match(&batch, guard)?;
                 let unread = self.unread.pop().expect("it was looked at");
@@ -332,13 +336,38 @@ impl<'s> ReadPlan<'s> {
         }
     }
 
-    /// The records of a row group whose streams may match, if they are few.
+    /// Removes the next row group, which has no match.
+    fn rule_out(&mut self, guard: &QueryGuard) -> Result<(), Stop> {
+        guard.spend(WORK_PER_GROUP)?;
+        self.sources.note_in_vain();
+        self.unread.pop();
+        Ok(())
+    }
+
+    /// The records of a row group whose fields or streams may match, if they are few.
     fn possible_rows(&self, source: usize, guard: &QueryGuard) -> Result<Option<Arc<[usize]>>, Stop> {
         if !self.sources.may_narrow() {
             return Ok(None);
         }
-        let streams = self.sources.group(source).and_then(|group| self.compiled.possible_streams(group, guard));
-        let Some(streams) = streams else { return Ok(None) };
+        let Some(group) = self.sources.group(source) else { return Ok(None) };
+        let mut rows = self.compiled.possible_rows(group);
+        // Reading the streams takes longer than picking a few records too many.
+        let are_very_few = rows.as_ref().is_some_and(|rows| rows.count_set_bits() * VERY_FEW_SHARE <= rows.len());
+        if !are_very_few && let Some(of_streams) = self.rows_of_possible_streams(source, group, guard)? {
+            rows = Some(rows.map(|rows| &rows & &of_streams).unwrap_or(of_streams));
+        }
+        let few = rows.filter(|rows| rows.count_set_bits() * NARROWED_SHARE <= rows.len());
+        Ok(few.map(|rows| rows.set_indices().collect()))
+    }
+
+    /// The records of a row group whose streams may match; `None` when all may.
+    fn rows_of_possible_streams(
+        &self,
+        source: usize,
+        group: &StoredGroup,
+        guard: &QueryGuard,
+    ) -> Result<Option<BooleanBuffer>, Stop> {
+        let Some(streams) = self.compiled.possible_streams(group, guard) else { return Ok(None) };
         let batch = self.sources.batch(source, guard)?;
         let numbers = batch.stream_indexes();
         // Reading the whole row group reports the damage.
@@ -346,18 +375,11 @@ impl<'s> ReadPlan<'s> {
             return Ok(None);
         }
         guard.spend(numbers.len())?;
-        let mut rows = Vec::new();
-        let mut start = 0;
+        let mut rows = BooleanBufferBuilder::new(numbers.len());
         for run in numbers.chunk_by(|current, next| current == next) {
-            if streams[run[0] as usize] {
-                if (rows.len() + run.len()) * NARROWED_SHARE > numbers.len() {
-                    return Ok(None);
-                }
-                rows.extend(start..start + run.len());
-            }
-            start += run.len();
+            rows.append_n(run.len(), streams[run[0] as usize]);
         }
-        Ok((!rows.is_empty()).then(|| rows.into()))
+        Ok(Some(rows.finish()))
     }
 
     /// Replaces the unfetched records, which are the newest unread ones, by their next page and the rest.

@@ -364,3 +364,54 @@ fn a_search_for_a_word_finds_it_in_the_few_long_lines() {
         check_pages(&fleet.dataset(), query, 60);
     }
 }
+
+proptest! {
+    #![proptest_config(testkit::random_cases::costly_cases(16))]
+
+    /// The shapes are too few for the lines, as in a large merged part.
+    #[test]
+    fn searches_in_lines_without_a_shape_equal_the_reference(seed: u64, count_max in 1u32..12) {
+        let mut settings = PartSettings { group_records: 200, ..PartSettings::SEALED };
+        settings.shapes.count_max = count_max;
+        let disk = Arc::new(FaultyDisk::new(1));
+        let store = RecordStore::open_with(Signal::Logs, disk, "/logs".as_ref(), settings).unwrap();
+        let mut fleet = Fleet { store, ..Fleet::new(seed, Syntax::Json) };
+        let borders = ["", " ", ".", "_", "1", "s", r"\n", r"\u0301", "\u{301}", "é", "가", r"\\"];
+        for number in 0..400 {
+            let record = fleet.record(1 << 20 | number);
+            let unusual = [fleet.pick(&borders), fleet.pick(&["cart", "CART", "car"]), fleet.pick(&borders)].concat();
+            let value = if number % 4 == 3 { &unusual } else { "fine" };
+            let body = text(&format!(r#"{{"time":"{}","note":"{value}"}}"#, record.observed));
+            fleet.records.push(Record { body, ..record });
+        }
+        fleet.store.append(vec![new_logs(1, &fleet.records, None)]);
+        fleet.store.seal_all().unwrap();
+        for query in ["cart", "car", "car*", "ncart", "note", "*z", "NOT cart", "service=s3 cart", "cart1"] {
+            check_pages(&fleet.dataset(), query, 400);
+        }
+    }
+}
+
+#[test]
+fn a_query_for_a_rare_field_tests_only_the_records_that_have_it() {
+    // Sealed, and merged by copying row groups.
+    for (syntax, parts, count) in [(Syntax::NestedJson, 1, 800), (Syntax::Logfmt, 1, 800), (Syntax::Json, 8, 200)] {
+        let mut fleet = Fleet::new(7, syntax);
+        fleet.add_parts(parts, count);
+        let query = format!("{}:* {}:*", fleet.field(3), fleet.field(3));
+        let result = search(&fleet.dataset().snapshot, &search_request(parse(&query)), &unlimited_guard()).unwrap();
+        assert!(result.matched > 0 && result.scanned < 2 * result.matched + 2, "{query}: {}", result.scanned);
+    }
+}
+
+#[test]
+fn a_search_for_an_event_name_opens_only_the_row_group_that_has_it() {
+    let mut fleet = Fleet::new(8, Syntax::Json);
+    let mut records: Vec<Record> = (0..400).map(|number| fleet.record(1 << 20 | number)).collect();
+    records[123].event_name = "mark".into();
+    fleet.store.append(vec![new_logs(1, &records, None)]);
+    fleet.store.seal_all().unwrap();
+    let request = search_request(parse("event_name=mark"));
+    let result = search(&fleet.dataset().snapshot, &request, &unlimited_guard()).unwrap();
+    assert_eq!((result.matched, result.work.groups_opened), (1, 1));
+}

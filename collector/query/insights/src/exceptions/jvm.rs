@@ -40,6 +40,10 @@ pub struct Cause<'a> {
 ///
 /// A cause without a message, such as a `ClosedChannelException`, gets that of its nearest wrapper.
 pub fn root_cause(stack: &str) -> Option<Cause<'_>> {
+    // One search is far quicker than splitting the lines.
+    if !stack.contains(CAUSED_BY) {
+        return None;
+    }
     let root = causes(stack).next_back()?;
     if !root.message.is_empty() {
         return Some(root);

@@ -138,6 +138,8 @@ struct LoadedColumns {
     shapes: OnceLock<UInt32Array>,
     /// The distinct strings of each typed column, if they were loaded without the column.
     distinct: Box<[OnceLock<Option<StringArray>>]>,
+    /// The layout's own columns that were loaded with their dictionaries.
+    coded: Box<[OnceLock<Option<ArrayRef>>]>,
     damage: OnceLock<PartError>,
     /// The locations of the first keys that were looked up. The part's own cache of them needs a lock.
     key_locations: [OnceLock<(Box<str>, KeyLocation)>; KEY_LOCATIONS],
@@ -301,6 +303,7 @@ impl Batch {
                 columns: std::iter::repeat_with(OnceLock::new).take(count).collect(),
                 shapes: OnceLock::new(),
                 distinct: std::iter::repeat_with(OnceLock::new).take(count - attribute_layout.first_typed).collect(),
+                coded: vec![OnceLock::new(); layout.own_columns()].into(),
                 damage: OnceLock::new(),
                 key_locations: Default::default(),
             })),
@@ -449,6 +452,22 @@ impl Batch {
         self.column(COMMON_COLUMNS + index)
     }
 
+    /// Like [`Batch::own_column`], for strings other than the message. They keep their dictionary where that saves a copy
+    /// for each record.
+    pub fn own_strings(&self, index: usize) -> Strings<'_> {
+        if let Columns::Stored(stored) = &self.columns
+            && let Some(coded) = stored.coded[index].get_or_init(|| stored.group.coded_strings(COMMON_COLUMNS + index))
+        {
+            return Strings::from_column(coded);
+        }
+        Strings::from_column(self.own_column(index))
+    }
+
+    /// The distinct strings of such a column of a row group, without reading which record has which. `None` if unknown.
+    pub fn own_distinct(&self, index: usize) -> Option<StringArray> {
+        self.group()?.distinct(COMMON_COLUMNS + index)
+    }
+
     /// The messages of a few neighbouring records. In a row group, only the pages that hold them are unpacked, and
     /// the texts of other records may be missing.
     ///
@@ -537,7 +556,8 @@ impl Batch {
                 (written.columns.iter().map(|column| column.get_array_memory_size()).sum(), written.columns.len())
             }
             Columns::Stored(stored) => {
-                let loaded = stored.columns.iter().filter_map(OnceLock::get);
+                let coded = stored.coded.iter().filter_map(OnceLock::get).flatten();
+                let loaded = stored.columns.iter().filter_map(OnceLock::get).chain(coded);
                 let pages = stored.text_pages.as_ref().map_or(0, TextPages::memory_bytes)
                     + stored.shreds.as_ref().map_or(0, Shreds::memory_bytes);
                 let columns: usize = loaded.map(|column| column.get_array_memory_size()).sum();

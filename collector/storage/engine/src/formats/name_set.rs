@@ -44,6 +44,10 @@ impl NameSet {
         self.0.as_ref().map_or(0, |hashes| hashes.capacity() * size_of::<u32>()) as u64
     }
 
+    pub(crate) fn is_any(&self) -> bool {
+        self.0.is_none()
+    }
+
     pub(crate) fn has_more_than(&self, count: usize) -> bool {
         self.0.as_ref().is_none_or(|hashes| hashes.len() > count)
     }

@@ -1,6 +1,6 @@
 //! Shreds JSON and logfmt lines: their values go into typed columns, and the rest of a line is its skeleton.
 //!
-//! A frequent field has a *named* column. Rare fields use *shared* columns, and only a line's skeleton tells which field
+//! A frequent field has a *named* column. Rare fields use *shared* columns, and a line's skeleton tells which field
 //! a value there belongs to. docs/formats/shredded-lines.md draws the columns. The head keeps its lines as
 //! text, and is shredded besides when a query needs it.
 //!
@@ -13,6 +13,7 @@
 //!
 //! Start at [`shred`].
 
+mod directory;
 mod key;
 mod leaves;
 mod numbers;
@@ -21,11 +22,12 @@ mod sample;
 mod skeleton;
 mod write;
 
+pub(crate) use directory::{FieldDirectory, FieldRun};
 pub use key::{BodyKey, BodyKind, BodyName};
 pub(crate) use key::{SKELETON_COLUMN, Spelling};
 pub(crate) use leaves::{PathMatch, find_path, is_usable_path};
 pub(crate) use numbers::{may_spell, put_double};
-pub(crate) use references::{ReferencedColumns, is_reference};
+pub(crate) use references::{ReferencedColumns, is_reference, is_time_reference};
 pub(crate) use sample::LineSample;
 pub(crate) use skeleton::{Placeholder, Skeleton};
 pub(crate) use write::{Bodies, ShreddedColumns, Shredder, shred, spread};

@@ -1,12 +1,13 @@
 //! Finds the columns in which the shredded lines of a batch have a field.
 //!
-//! The index often shows that the field's named columns have all of its values. Otherwise each skeleton tells where its
-//! lines have the field.
+//! The index often shows that the field's named columns have all of its values, or lists the records with the others.
+//! Otherwise each skeleton tells where its lines have the field.
 //!
 //! Start at [`ShreddedLines::locate`].
 
 use super::shredded::{LineSource, ShreddedLines};
-use crate::formats::shred::{BodyKind, PathMatch, Skeleton, find_path, is_usable_path};
+use crate::formats::part::StoredGroup;
+use crate::formats::shred::{BodyKind, FieldRun, PathMatch, Skeleton, find_path, is_usable_path};
 use crate::limits::HEAD_LOCATIONS_MAX;
 use arrow_buffer::{BooleanBuffer, BooleanBufferBuilder};
 use memchr::{memchr, memchr_iter, memmem};
@@ -46,7 +47,7 @@ impl FieldColumn {
     }
 }
 
-impl ShreddedLines<'_> {
+impl<'a> ShreddedLines<'a> {
     /// Locates a field. The result is cached.
     pub(super) fn locate(self, path: &str) -> Arc<FieldLocation> {
         self.known_location(path).unwrap_or_else(|| {
@@ -63,7 +64,7 @@ impl ShreddedLines<'_> {
 
     /// The bytes of skeletons that [`ShreddedLines::locate`] has yet to search.
     pub(super) fn locating_work(self, path: &str) -> usize {
-        if self.known_location(path).is_some() || self.has_only_named_values(path) {
+        if self.known_location(path).is_some() || self.has_only_named_values(path) || self.listed_runs(path).is_some() {
             return 0;
         }
         self.skeletons().texts().value_data().len()
@@ -95,9 +96,8 @@ impl ShreddedLines<'_> {
         let mut columns: Vec<_> =
             named.filter(|column| self.has_values(*column)).map(|number| FieldColumn { number, rows: None }).collect();
         if !self.has_only_named_values(path) {
-            let (by_row, distinct) = self.search_skeletons(path);
-            for found in distinct.into_iter().filter(|found| memchr(*found, &by_row).is_some()) {
-                let rows = equal_bytes(&by_row, found);
+            let unnamed = self.search_directory(path).unwrap_or_else(|| self.search_skeletons(path));
+            for (found, rows) in unnamed.into_iter().filter(|(_, rows)| rows.count_set_bits() > 0) {
                 if found != IN_TEXT {
                     columns.push(FieldColumn { number: found.into(), rows: Some(rows) });
                 } else {
@@ -111,8 +111,21 @@ impl ShreddedLines<'_> {
         location
     }
 
-    /// Returns where each record has the path outside of named columns, and the distinct places among these.
-    fn search_skeletons(self, path: &str) -> (Vec<u8>, Vec<u8>) {
+    fn listed_runs(self, path: &str) -> Option<(&'a StoredGroup, Vec<FieldRun>)> {
+        let LineSource::Stored(stored) = self.source else { return None };
+        Some((&stored.group, stored.group.field_runs(path)?))
+    }
+
+    /// Like [`ShreddedLines::search_skeletons`]; `None` if the directory does not list the path.
+    fn search_directory(self, path: &str) -> Option<Vec<(u8, BooleanBuffer)>> {
+        let (group, mut runs) = self.listed_runs(path)?;
+        runs.sort_by_key(|run| run.column);
+        let by_column = runs.chunk_by(|current, next| current.column == next.column);
+        Some(by_column.map(|runs| (runs[0].column.unwrap_or(IN_TEXT), group.mark_runs(runs.iter()))).collect())
+    }
+
+    /// Returns each shared column that has the path, or [`IN_TEXT`], with the records that have it there.
+    fn search_skeletons(self, path: &str) -> Vec<(u8, BooleanBuffer)> {
         // A skeleton with the field has all names of the path in its keys, unless escapes or doubled braces hide them.
         // If the path may lead into a list, only the first name is certain.
         let mut names = path.split(['.', '{', '}']);
@@ -132,7 +145,7 @@ impl ShreddedLines<'_> {
             }
             found
         });
-        (by_row, distinct)
+        distinct.into_iter().map(|found| (found, equal_bytes(&by_row, found))).collect()
     }
 
     fn search_skeleton(self, skeleton: &Skeleton, path: &str) -> u8 {

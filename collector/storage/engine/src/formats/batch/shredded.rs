@@ -12,10 +12,10 @@ use crate::formats::layout::COMMON_COLUMNS;
 use crate::formats::name_set::NameSet;
 use crate::formats::part::{MESSAGE_PAGE_RECORDS, StoredGroup};
 use crate::formats::shred::{
-    BodyKey, BodyKind, Placeholder, ReferencedColumns, ShreddedColumns, Skeleton, Spelling, is_reference, may_spell,
-    put_double, spread,
+    BodyKey, BodyKind, Placeholder, ReferencedColumns, ShreddedColumns, Skeleton, Spelling, is_reference,
+    is_time_reference, may_spell, put_double, spread,
 };
-use crate::limits::HEAD_LOCATIONS_MAX;
+use crate::limits::{HEAD_LOCATIONS_MAX, LINES_PER_UNSHAPED_MIN};
 use arrow_array::builder::StringBuilder;
 use arrow_array::cast::AsArray;
 use arrow_array::{Array, ArrayRef, StringArray, new_null_array};
@@ -52,23 +52,25 @@ pub struct ShreddedLines<'a> {
     pub(super) shreds: &'a Shreds,
 }
 
-/// The lines of a row group that have no shape, mostly because they are long.
+/// The lines of a row group that have no shape, because they are long, or their part has too many shapes.
 #[derive(Debug)]
 pub struct UnshapedLines {
     /// Ascending.
-    rows: Arc<[usize]>,
-    texts: StringArray,
+    rows: Vec<usize>,
+    batch: Box<Batch>,
 }
 
 impl UnshapedLines {
-    /// The body of a record without a shape; `None` for other records.
-    pub fn line(&self, row: usize) -> Option<&str> {
-        self.rows.binary_search(&row).ok().map(|index| self.texts.value(index))
+    /// Their rows in the batch that they were picked from, ascending.
+    pub fn rows(&self) -> &[usize] {
+        &self.rows
+    }
+
+    /// Only these lines. Its damage is not that of the batch that they were picked from.
+    pub fn batch(&self) -> &Batch {
+        &self.batch
     }
 }
-
-/// Lines without a shape are read on their own if at most one in this many lacks one.
-const LINES_PER_UNSHAPED_MIN: usize = 16;
 
 /// Where shredded lines come from.
 #[derive(Debug, Clone, Copy)]
@@ -136,7 +138,12 @@ impl Shreds {
         let columns =
             self.columns.iter().flat_map(|(written, plain)| [written, plain]).chain([&self.skeletons, &self.kept]);
         let pages = self.pages.iter().filter_map(OnceLock::get).map(Array::get_array_memory_size);
-        let unshaped = self.unshaped.get().into_iter().flatten().map(|lines| lines.texts.get_array_memory_size());
+        let unshaped = self
+            .unshaped
+            .get()
+            .into_iter()
+            .flatten()
+            .map(|lines| usize::try_from(lines.batch.memory_bytes()).unwrap_or(0));
         columns.filter_map(OnceLock::get).map(Array::get_array_memory_size).chain(pages).chain(unshaped).sum()
     }
 }
@@ -209,6 +216,16 @@ impl<'a> ShreddedLines<'a> {
             || group.may_hold_message_words(keys).unwrap_or(true)
     }
 
+    /// True when the strings of a column only refer to the times of their records, with at most a zone after them. They
+    /// then have no two letters in a row. Reads only the column's dictionary.
+    pub fn has_only_times(self, column: usize) -> bool {
+        let Some(LoadedColumns { group, .. }) = self.stored() else { return false };
+        group.spelling(column) == Spelling::Referring
+            && group
+                .dictionary(group.body_root(column))
+                .is_some_and(|texts| texts.iter().flatten().all(is_time_reference))
+    }
+
     /// Like [`crate::StringColumn::equal_to`], for a column of strings.
     pub fn equal_to(self, column: usize, texts: &[Box<str>]) -> Option<BooleanBuffer> {
         let group = &self.stored()?.group;
@@ -249,7 +266,7 @@ impl<'a> ShreddedLines<'a> {
     }
 
     /// The lines without a shape, if they are few. The index decides a search for all others, so only the pages of these
-    /// are unpacked. `None` also after an error, which reading the columns will report.
+    /// are unpacked.
     pub fn unshaped(self) -> Option<&'a UnshapedLines> {
         self.shreds.unshaped.get_or_init(|| self.read_unshaped()).as_ref()
     }
@@ -260,11 +277,9 @@ impl<'a> ShreddedLines<'a> {
         if shaped.null_count() * LINES_PER_UNSHAPED_MIN > shaped.len() {
             return None;
         }
-        let rows: Arc<[usize]> = (!shaped.inner()).set_indices().collect();
+        let rows: Vec<usize> = (!shaped.inner()).set_indices().collect();
         let in_group: Vec<usize> = rows.iter().map(|row| group.picked_rows().map_or(*row, |all| all[*row])).collect();
-        let picked = group.clone().open_only(in_group);
-        let texts = picked.shredded()?.render(0..rows.len());
-        picked.damage().is_none().then_some(UnshapedLines { rows, texts })
+        Some(UnshapedLines { rows, batch: Box::new(group.clone().open_only(in_group)) })
     }
 
     /// The body of one record. If it is shredded, its whole page is rendered and cached.

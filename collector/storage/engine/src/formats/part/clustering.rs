@@ -18,10 +18,12 @@ use crate::formats::part::words::{GroupWords, LetteredShapes};
 use crate::formats::part::write::RowAt;
 use crate::formats::shred::LineSample;
 use crate::limits::FEW_FIELDS_MAX;
-use memchr::{memchr_iter, memrchr2};
+use memchr::{memchr_iter, memrchr3};
+use model::LineSyntax;
 use std::collections::HashMap;
 use std::sync::Arc;
 use text_index::ShapeTable;
+use text_index::limits::SHAPE_BYTES_MAX;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// The fields and attributes of some log records.
@@ -103,6 +105,7 @@ impl FieldClasses {
     /// Orders the records of each service by their class. `rows` are ordered by service, and match `words`.
     pub(super) fn group_rows(
         &self,
+        layout: &Layout,
         batches: &[Arc<Batch>],
         rows: &[RowAt],
         lettered: &LetteredShapes,
@@ -113,7 +116,7 @@ impl FieldClasses {
             let service = u64::from(service) << u32::BITS;
             let key = match self.0.get(*shape as usize) {
                 // Most searches for a word read these lines and no others, so they share the last pages.
-                None => 1 << 63 | service,
+                None => 1 << 63 | service | u64::from(unshaped_class(layout, batches, rows[index])),
                 // Only plain messages are read by the page, so only they gain from keeping their ids apart.
                 Some(0) => service | u64::from(lettered.is_lettered(*shape)),
                 Some(class) => service | u64::from(*class),
@@ -126,6 +129,15 @@ impl FieldClasses {
         words.shapes = keys.iter().map(|(_, index)| words.shapes[*index]).collect();
         keys.iter().map(|(_, index)| rows[*index]).collect()
     }
+}
+
+/// The class of a line that is too long for a shape, or came when its part had too many.
+fn unshaped_class(layout: &Layout, batches: &[Arc<Batch>], at: RowAt) -> u32 {
+    let bodies = layout.bodies(|column| batches[at.batch()].own_column(column));
+    let line = bodies.map_or("", |bodies| bodies.texts.value(at.row()));
+    let start = &line[..line.floor_char_boundary(SHAPE_BYTES_MAX)];
+    // Plain text still has its variables, so nearly every line would be a class of its own.
+    if LineSyntax::new(start.as_bytes()) == LineSyntax::Plain { 0 } else { hash_keys(start) }
 }
 
 /// Makes the times of a row group go up and down in turns.
@@ -147,7 +159,7 @@ fn hash_keys(shape: &str) -> u32 {
     for end in memchr_iter(if is_json { b':' } else { b'=' }, bytes) {
         let before = if is_json { bytes[..end].strip_suffix(b"\"") } else { Some(&bytes[..end]) };
         let Some(before) = before else { continue };
-        let start = memrchr2(b'"', b' ', before).map_or(0, |border| border + 1);
+        let start = memrchr3(b'"', b' ', b'=', before).map_or(0, |border| border + 1);
         hash = xxh3_64_with_seed(&before[start..], hash);
     }
     (hash >> u32::BITS) as u32

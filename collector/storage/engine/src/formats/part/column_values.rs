@@ -12,7 +12,7 @@ pub(crate) use prefixed::PREFIX_BYTES_MAX;
 pub(crate) use texts::{LENGTH_BYTES, plain_texts};
 
 use crate::formats::part::chunk_pages::{Layout, PackedPage};
-use crate::formats::part::packed_numbers::{read_deltas, read_positions, read_values};
+use crate::formats::part::packed_numbers::{DeltaReader, pick_positions, read_deltas, read_positions, read_values};
 use crate::formats::part::thrift::Unfamiliar;
 use crate::limits::GROUP_RECORDS;
 use arrow_array::types::{
@@ -24,6 +24,7 @@ use arrow_buffer::{BooleanBuffer, BooleanBufferBuilder, Buffer, NullBuffer};
 use arrow_schema::{DataType, TimeUnit};
 use parquet::basic::Type;
 use std::cell::OnceCell;
+use std::ops::Range;
 use std::sync::Arc;
 use texts::{DictionaryTexts, DistinctTexts, Texts, value_starts};
 
@@ -103,24 +104,69 @@ impl<'a> Dictionary<'a> {
     }
 }
 
+/// The wanted records of a page, when they are not all.
+#[derive(Debug)]
+struct PickedValues {
+    /// The indexes of their values among the non-null ones, ascending.
+    indexes: Vec<usize>,
+    /// Which of them have a value.
+    nulls: Option<NullBuffer>,
+}
+
+impl PickedValues {
+    /// For each wanted record the next of `values`, or `None` for a null.
+    fn by_record<'a, V>(&'a self, values: &'a [V]) -> impl Iterator<Item = Option<&'a V>> {
+        let count = self.nulls.as_ref().map_or(self.indexes.len(), NullBuffer::len);
+        let mut values = values.iter();
+        (0..count).map(
+            move |row| {
+                if self.nulls.as_ref().is_none_or(|nulls| nulls.is_valid(row)) { values.next() } else { None }
+            },
+        )
+    }
+}
+
 impl PageValues<'_> {
-    /// For each wanted record the index of its value among the non-null ones, ascending; `None` for a null.
-    fn positions(&self, rows: Rows<'_>, only: &[usize]) -> Vec<Option<usize>> {
-        let Some(nulls) = &self.nulls else { return only.iter().map(|row| Some(row - rows.first)).collect() };
-        let mut passed = 0;
+    /// Locates the values of the wanted records; `None` when all are wanted.
+    fn pick(&self, rows: Rows<'_>) -> Option<PickedValues> {
+        let only = rows.only?;
+        let Some(nulls) = &self.nulls else {
+            return Some(PickedValues { indexes: only.iter().map(|row| row - rows.first).collect(), nulls: None });
+        };
+        let count_valid = |bits: Range<usize>| nulls.buffer().count_set_bits_offset(bits.start, bits.len());
+        let mut indexes = Vec::with_capacity(only.len());
+        let mut valid = BooleanBufferBuilder::new(only.len());
+        let mut passed = nulls.offset();
         let mut there = 0;
-        only.iter()
-            .map(|row| {
-                let row = row - rows.first;
-                there += match row - passed {
-                    // The records of a service are mostly neighbours.
-                    1 => usize::from(nulls.is_valid(passed)),
-                    distance => nulls.inner().slice(passed, distance).count_set_bits(),
-                };
-                passed = row;
-                nulls.is_valid(row).then_some(there)
-            })
-            .collect()
+        // The records of a service or a field are mostly neighbours.
+        for run in only.chunk_by(|current, next| current + 1 == *next) {
+            let start = nulls.offset() + run[0] - rows.first;
+            let first = there + count_valid(passed..start);
+            passed = start + run.len();
+            there = first + count_valid(start..passed);
+            indexes.extend(first..there);
+            valid.append_packed_range(start..passed, nulls.validity());
+        }
+        let nulls = (indexes.len() < only.len()).then(|| NullBuffer::new(valid.finish()));
+        Some(PickedValues { indexes, nulls })
+    }
+
+    /// Which of the wanted records have a value.
+    fn wanted_nulls<'n>(&'n self, picked: Option<&'n PickedValues>) -> Option<&'n NullBuffer> {
+        picked.map_or(self.nulls.as_ref(), |picked| picked.nulls.as_ref())
+    }
+
+    /// Whether any wanted record has a value.
+    fn has_wanted(&self, picked: Option<&PickedValues>) -> bool {
+        picked.map_or(self.there, |picked| picked.indexes.len()) > 0
+    }
+
+    /// The dictionary indexes of the wanted values.
+    fn codes(&self, picked: Option<&PickedValues>) -> Result<Vec<i32>, Unfamiliar> {
+        match picked {
+            Some(picked) => pick_positions(self.bytes, &picked.indexes),
+            None => read_positions(self.bytes, self.there),
+        }
     }
 
     fn dictionary(&self) -> Result<&Dictionary<'_>, Unfamiliar> {
@@ -188,22 +234,17 @@ struct Nulls {
 }
 
 impl Nulls {
-    /// `before` is the number of values that were added earlier.
+    /// `before` is the number of values that were added earlier, and `nulls` are those of the wanted records.
     fn take(&mut self, before: usize, nulls: Option<&NullBuffer>, rows: Rows<'_>) {
         if self.valid.is_none() && nulls.is_some() {
             let mut valid = BooleanBufferBuilder::new(before + rows.len());
             valid.append_n(before, true);
             self.valid = Some(valid);
         }
-        match (&mut self.valid, nulls, rows.only) {
-            (None, ..) => {}
-            (Some(valid), None, _) => valid.append_n(rows.len(), true),
-            (Some(valid), Some(nulls), None) => valid.append_buffer(nulls.inner()),
-            (Some(valid), Some(nulls), Some(only)) => {
-                for row in only {
-                    valid.append(nulls.is_valid(row - rows.first));
-                }
-            }
+        match (&mut self.valid, nulls) {
+            (None, _) => {}
+            (Some(valid), None) => valid.append_n(rows.len(), true),
+            (Some(valid), Some(nulls)) => valid.append_buffer(nulls.inner()),
         }
     }
 
@@ -261,57 +302,60 @@ impl<T: ArrowPrimitiveType, F: Fn(u64) -> T::Native + Copy> Numbers<T, F> {
         })
     }
 
-    /// Adds only the wanted values.
-    fn take_only(&mut self, values: &PageValues<'_>, positions: &[Option<usize>]) -> Result<(), Unfamiliar> {
-        let bytes = values.bytes;
-        let width = Self::WIDTH;
-        match values.page.layout {
-            Layout::Plain => self.push_at(positions, &|index| plain_number(bytes, width, index)),
-            Layout::Delta if width == 8 => {
-                let numbers = read_deltas(bytes, values.there)?;
-                self.push_at(positions, &|index| numbers.get(index).copied().ok_or(Unfamiliar))
-            }
-            Layout::Split => {
-                let numbers = SplitNumbers::new(bytes, values.there, width)?;
-                self.push_at(positions, &|index| Ok(numbers.get(index)))
-            }
-            Layout::Delta | Layout::Prefixed => Err(Unfamiliar),
-            Layout::Numbers => {
-                let (_, distinct) = values.dictionary()?.values()?;
-                let numbers = read_positions(bytes, values.there)?;
-                self.push_at(positions, &|index| plain_number(distinct, width, to_index(numbers.get(index))?))
-            }
-        }
+    /// The non-null values at these ascending indexes.
+    fn picked(&self, values: &PageValues<'_>, indexes: &[usize]) -> Result<Vec<T::Native>, Unfamiliar> {
+        let numbers = pick_numbers(values, Self::WIDTH, indexes)?;
+        Ok(numbers.into_iter().map(self.of).collect())
     }
+}
 
-    /// Appends the number at each position, and a default for each null.
-    fn push_at(
-        &mut self,
-        positions: &[Option<usize>],
-        at: &dyn Fn(usize) -> Result<u64, Unfamiliar>,
-    ) -> Result<(), Unfamiliar> {
-        for index in positions {
-            let number = index.map(at).transpose()?;
-            self.numbers.push(number.map(self.of).unwrap_or_default());
+/// The bits of the numbers at these ascending indexes. Each has `width` bytes in the file.
+fn pick_numbers(values: &PageValues<'_>, width: usize, indexes: &[usize]) -> Result<Vec<u64>, Unfamiliar> {
+    let bytes = values.bytes;
+    let mut numbers = Vec::with_capacity(indexes.len());
+    match values.page.layout {
+        Layout::Plain => {
+            for index in indexes {
+                numbers.push(plain_number(bytes, width, *index)?);
+            }
         }
-        Ok(())
+        Layout::Delta if width == 8 => {
+            let mut reader = DeltaReader::new(bytes, values.there)?;
+            for run in indexes.chunk_by(|current, next| current + 1 == *next) {
+                let range = run[0]..run[0] + run.len();
+                reader.decode(bytes, range.clone())?;
+                numbers.extend(reader.get(range));
+            }
+        }
+        Layout::Split => {
+            let split = SplitNumbers::new(bytes, values.there, width)?;
+            numbers.extend(indexes.iter().map(|index| split.get(*index)));
+        }
+        Layout::Delta | Layout::Prefixed => return Err(Unfamiliar),
+        Layout::Numbers => {
+            let (_, distinct) = values.dictionary()?.values()?;
+            for code in &pick_positions(bytes, indexes)? {
+                numbers.push(plain_number(distinct, width, to_index(Some(code))?)?);
+            }
+        }
     }
+    Ok(numbers)
 }
 
 impl<T: ArrowPrimitiveType, F: Fn(u64) -> T::Native + Copy> Gather for Numbers<T, F> {
     fn take(&mut self, values: &PageValues<'_>, rows: Rows<'_>) -> Result<(), Unfamiliar> {
-        self.nulls.take(self.numbers.len(), values.nulls.as_ref(), rows);
-        if values.there == 0 {
+        let picked = values.pick(rows);
+        let nulls = values.wanted_nulls(picked.as_ref());
+        self.nulls.take(self.numbers.len(), nulls, rows);
+        if !values.has_wanted(picked.as_ref()) {
             self.numbers.resize(self.numbers.len() + rows.len(), T::Native::default());
             return Ok(());
         }
-        match rows.only {
-            None => {
-                let dense = self.dense(values)?;
-                spread(&mut self.numbers, dense, rows.count, values.nulls.as_ref())
-            }
-            Some(only) => self.take_only(values, &values.positions(rows, only)),
-        }
+        let dense = match &picked {
+            None => self.dense(values)?,
+            Some(picked) => self.picked(values, &picked.indexes)?,
+        };
+        spread(&mut self.numbers, dense, rows.len(), nulls)
     }
 
     fn finish(self: Box<Self>) -> Result<ArrayRef, Unfamiliar> {
@@ -329,19 +373,18 @@ struct Flags {
 
 impl Gather for Flags {
     fn take(&mut self, values: &PageValues<'_>, rows: Rows<'_>) -> Result<(), Unfamiliar> {
-        self.nulls.take(self.flags.len(), values.nulls.as_ref(), rows);
+        let picked = values.pick(rows);
+        let nulls = values.wanted_nulls(picked.as_ref());
+        self.nulls.take(self.flags.len(), nulls, rows);
         if values.page.layout != Layout::Plain || values.bytes.len() < values.there.div_ceil(8) {
             return Err(Unfamiliar);
         }
         let dense = BooleanBuffer::new(Buffer::from(values.bytes), 0, values.there);
-        match rows.only {
-            None => spread(&mut self.flags, dense.iter().collect(), rows.count, values.nulls.as_ref()),
-            Some(only) => {
-                let positions = values.positions(rows, only);
-                self.flags.extend(positions.iter().map(|index| index.is_some_and(|index| dense.value(index))));
-                Ok(())
-            }
-        }
+        let flags = match &picked {
+            None => dense.iter().collect(),
+            Some(picked) => picked.indexes.iter().map(|index| dense.value(*index)).collect(),
+        };
+        spread(&mut self.flags, flags, rows.len(), nulls)
     }
 
     fn finish(self: Box<Self>) -> Result<ArrayRef, Unfamiliar> {
@@ -364,16 +407,11 @@ impl Gather for FixedValues {
             if width.checked_mul(count) != Some(distinct.len()) {
                 return Err(Unfamiliar);
             }
-            let numbers = read_positions(bytes, rows.count)?;
-            let mut take = |index: usize| {
-                let number = to_index(numbers.get(index)).ok().filter(|number| *number < count).ok_or(Unfamiliar)?;
+            for code in &values.codes(values.pick(rows).as_ref())? {
+                let number = to_index(Some(code)).ok().filter(|number| *number < count).ok_or(Unfamiliar)?;
                 push_fixed(&mut self.bytes, &distinct[number * width..], width);
-                Ok(())
-            };
-            return match rows.only {
-                None => (0..rows.count).try_for_each(take),
-                Some(only) => only.iter().try_for_each(|row| take(row - rows.first)),
-            };
+            }
+            return Ok(());
         }
         let are_all = width.checked_mul(rows.count) == Some(bytes.len());
         if values.page.layout != Layout::Plain || values.nulls.is_some() || !are_all {
@@ -412,15 +450,14 @@ fn to_index(number: Option<&i32>) -> Result<usize, Unfamiliar> {
     number.and_then(|number| usize::try_from(*number).ok()).ok_or(Unfamiliar)
 }
 
+#[inline]
 fn plain_number(bytes: &[u8], width: usize, index: usize) -> Result<u64, Unfamiliar> {
     let rest = index.checked_mul(width).and_then(|start| bytes.get(start..)).ok_or(Unfamiliar)?;
-    rest.get(..width).map(widened).ok_or(Unfamiliar)
-}
-
-fn widened(number: &[u8]) -> u64 {
-    let mut wide = [0; 8];
-    wide[..number.len()].copy_from_slice(number);
-    u64::from_le_bytes(wide)
+    let number = match width {
+        8 => rest.first_chunk().map(|number| u64::from_le_bytes(*number)),
+        _ => rest.first_chunk().map(|number| u32::from_le_bytes(*number).into()),
+    };
+    number.ok_or(Unfamiliar)
 }
 
 /// Numbers that are split by byte: the first bytes of all of them, then the second bytes, and so on.
@@ -441,14 +478,14 @@ impl SplitNumbers<'_> {
         a.iter().zip(b).zip(c).zip(d).map(|(((a, b), c), d)| u64::from(u32::from_le_bytes([*a, *b, *c, *d])))
     }
 
+    /// All numbers, which have eight bytes each.
     fn all(self) -> Vec<u64> {
-        let mut numbers = vec![0; self.count];
-        for (byte, bytes) in self.bytes.chunks_exact(self.count.max(1)).enumerate() {
-            // The high bytes of most integers are zero.
-            if bytes.iter().fold(0, |any, byte| any | byte) != 0 {
-                for (number, number_bytes) in numbers.iter_mut().zip(bytes) {
-                    *number |= u64::from(*number_bytes) << (8 * byte);
-                }
+        let (low, high) = self.bytes.split_at(4 * self.count);
+        let mut numbers: Vec<u64> = SplitNumbers { bytes: low, ..self }.all_short().collect();
+        // The high bytes of most integers are zero.
+        if high.iter().fold(0, |any, byte| any | byte) != 0 {
+            for (number, half) in numbers.iter_mut().zip(SplitNumbers { bytes: high, ..self }.all_short()) {
+                *number |= half << u32::BITS;
             }
         }
         numbers

@@ -17,12 +17,12 @@ use crate::formats::part::rollup::KeyLocation;
 use crate::formats::part::schema::FileLayout;
 use crate::formats::part::text_pages::TextPages;
 use crate::formats::part::thrift::Unfamiliar;
-use crate::formats::shred::{BodyKey, Spelling, is_usable_path};
+use crate::formats::shred::{BodyKey, FieldRun, Spelling, is_usable_path};
 use arrow_array::{
     Array, ArrayRef, BinaryArray, Int64Array, ListArray, StringArray, StructArray, TimestampNanosecondArray,
     UInt8Array, UInt32Array, new_null_array,
 };
-use arrow_buffer::BooleanBuffer;
+use arrow_buffer::{BooleanBuffer, BooleanBufferBuilder};
 use arrow_schema::DataType;
 use bytes::Bytes;
 use model::{Stream, TimeRange, ValueKind};
@@ -166,6 +166,37 @@ impl StoredGroup {
         self.named_columns(path).next().is_some() || self.may_have_unnamed_values(path)
     }
 
+    /// The only records that may have a field at this path; `None` if the index does not tell.
+    pub fn rows_with_field(&self, path: &str) -> Option<BooleanBuffer> {
+        if self.named_columns(path).next().is_some() {
+            return None;
+        }
+        if !self.may_have_unnamed_values(path) {
+            return Some(BooleanBuffer::new_unset(self.records()));
+        }
+        Some(self.mark_runs(self.field_runs(path)?.iter()))
+    }
+
+    /// Where a path has values outside of its named columns; `None` if the index does not tell.
+    pub(crate) fn field_runs(&self, path: &str) -> Option<Vec<FieldRun>> {
+        if self.may_have_list_above(path) {
+            return None;
+        }
+        Some(self.contents.field_directory(self.number).ok()?.runs(path)?.to_vec())
+    }
+
+    /// For each opened record, whether it is in one of these ascending runs.
+    pub(crate) fn mark_runs<'a>(&self, runs: impl Iterator<Item = &'a FieldRun>) -> BooleanBuffer {
+        let index = |row| self.only.as_ref().map_or(row, |only| only.partition_point(|picked| *picked < row));
+        let mut marks = BooleanBufferBuilder::new(self.records());
+        for rows in runs.map(FieldRun::rows) {
+            marks.append_n(index(rows.start) - marks.len(), false);
+            marks.append_n(index(rows.end) - marks.len(), true);
+        }
+        marks.append_n(self.records() - marks.len(), false);
+        marks.finish()
+    }
+
     /// Passes its inventory to `read`; `None` if that is missing or damaged.
     pub(crate) fn with_inventory<T>(&self, read: impl FnOnce(&Inventory) -> T) -> Option<T> {
         self.inventory().ok()?.as_ref().as_ref().map(read)
@@ -281,11 +312,29 @@ impl StoredGroup {
     /// The distinct strings of a column of the batch, without reading which record has which. `None` when there is no
     /// dictionary, or after an error, which reading the column will report.
     pub(crate) fn distinct(&self, index: usize) -> Option<StringArray> {
-        let leaf = self.whole_leaf(self.file_layout().for_batch_column(index))?;
+        let root = self.file_layout().for_batch_column(index);
+        self.whole_leaf(root)?;
+        self.dictionary(root)
+    }
+
+    /// Like [`StoredGroup::distinct`], for a column of the file, and of all its records whether they are opened or not.
+    pub(crate) fn dictionary(&self, root: usize) -> Option<StringArray> {
+        let leaf = self.contents.schema.leaves.get(root)?.start;
         if !self.chunk_entry(leaf).ok()?.has_dictionary {
             return None;
         }
         self.text_column(&self.read_chunk(leaf).ok()?).distinct().ok()?
+    }
+
+    /// Reads a column of strings of the batch with its dictionary. `None` without one, or after an error, which reading
+    /// the column will report.
+    pub(crate) fn coded_strings(&self, index: usize) -> Option<ArrayRef> {
+        let leaf = self.whole_leaf(self.file_layout().for_batch_column(index))?;
+        if !self.chunk_entry(leaf).ok()?.has_dictionary {
+            return None;
+        }
+        let data_type = &DataType::Dictionary(Box::new(DataType::Int32), Box::new(DataType::Utf8));
+        FlatColumn { data_type, ..self.text_column(&self.read_chunk(leaf).ok()?) }.read(None).ok()
     }
 
     /// For each record whether its string in a column of the file is one of these. `None` after an error, which reading
@@ -485,8 +534,10 @@ impl StoredGroup {
         }
         // Without the table, the first read reports an error.
         let used = known.get().copied().unwrap_or(self.body_keys().len());
+        // Lines without a shape may be open a second time, on their own.
+        let unshaped = if self.has_unshaped() { self.all_records() / crate::limits::LINES_PER_UNSHAPED_MIN } else { 0 };
         // The skeletons are one more column.
-        let slot_bytes = (used + 1) * self.all_records() * size_of::<u64>();
+        let slot_bytes = (used + 1) * (self.all_records() + unshaped) * size_of::<u64>();
         (crate::limits::SHREDDED_TEXT_COPIES - 1) * self.text_bytes() + slot_bytes as u64
     }
 

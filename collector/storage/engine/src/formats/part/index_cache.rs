@@ -75,6 +75,22 @@ impl IndexCache {
         IndexCache { bytes_max, held: Mutex::default() }
     }
 
+    /// Evicts the unreachable entries, however much space is free.
+    pub(crate) fn sweep(&self) {
+        // Dropping the contents of a part makes its sections unreachable, which takes a second pass.
+        for _ in 0..2 {
+            let mut evicted = Vec::new();
+            let mut held = self.held.lock();
+            held.small.sweep(&mut evicted);
+            held.bulky.sweep(&mut evicted);
+            // Freeing is slow, so it happens outside the lock.
+            drop(held);
+            if evicted.is_empty() {
+                return;
+            }
+        }
+    }
+
     /// Inserts an entry, and evicts others when the cache is full.
     fn insert(&self, entry: Entry, size: Size) {
         let mut held = self.held.lock();
@@ -120,9 +136,12 @@ impl Entries {
 
     /// Evicts the unreachable entries once a share of all is new, so the amortised cost for each entry is constant.
     fn sweep_if_due(&mut self, evicted: &mut Vec<Entry>) {
-        if self.new * NEW_SHARE < self.entries.len() {
-            return;
+        if self.new * NEW_SHARE >= self.entries.len() {
+            self.sweep(evicted);
         }
+    }
+
+    fn sweep(&mut self, evicted: &mut Vec<Entry>) {
         self.new = 0;
         let entries = std::mem::take(&mut self.entries);
         let (alive, dead): (VecDeque<Entry>, VecDeque<Entry>) = entries.into_iter().partition(Entry::is_reachable);

@@ -55,6 +55,8 @@ pub(crate) enum Section {
     Spellings,
     /// The streams of a row group, and the names of its rare attributes and fields.
     Inventory,
+    /// Which records of a row group have each rare field.
+    FieldDirectory,
 }
 
 impl Section {
@@ -82,6 +84,7 @@ impl Section {
             Section::SummaryTable => "table of a summary",
             Section::Spellings => "spellings of fields",
             Section::Inventory => "inventory of a row group",
+            Section::FieldDirectory => "directory of fields",
         }
     }
 }

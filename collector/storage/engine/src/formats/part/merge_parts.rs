@@ -38,6 +38,7 @@ use crate::formats::part::write::{
 use crate::limits::{STRIPE_GROUPS_MAX, STRIPE_GROUPS_MIN};
 use basics::{Disk, ErrorClass, error_chain};
 use parquet::arrow::arrow_reader::ArrowReaderMetadata;
+use std::cmp::Reverse;
 use std::path::Path;
 use std::sync::Arc;
 use text_index::ShapeTable;
@@ -202,7 +203,10 @@ pub(super) fn sound(input: usize, batch: &Batch) -> Result<(), MergeFailure> {
 /// The shapes of all inputs, numbered in the order of their texts, in a table that accepts no others.
 fn shapes(inputs: &[&Part], left_out: &[DeletedRecords], limits: ShapeLimits) -> Result<ShapeTable, MergeFailure> {
     let mut all = ShapeTable::new(limits);
-    for ((number, part), left_out) in inputs.iter().enumerate().zip(left_out) {
+    // A row group is repacked if one of its shapes does not fit, so the largest input comes first.
+    let mut largest_first: Vec<_> = inputs.iter().enumerate().zip(left_out).collect();
+    largest_first.sort_by_cached_key(|((_, part), _)| Reverse(part.groups().map_or(0, |groups| groups.len())));
+    for ((number, part), left_out) in largest_first {
         let mut shape_number = 0;
         let result = part.for_each_shape(&mut |shape| {
             if left_out.has_shape(shape_number) {
@@ -465,7 +469,7 @@ impl ActiveMerge<'_> {
         let rows = self.streams.in_stream_order(&self.open, rows);
         let mut words = self.reader.read(self.layout, &self.open, &rows, &mut self.shapes);
         let rows = match &self.classes {
-            Some(classes) => classes.group_rows(&self.open, &rows, &self.lettered, &mut words),
+            Some(classes) => classes.group_rows(self.layout, &self.open, &rows, &self.lettered, &mut words),
             None => self.lettered.behind_others(self.layout, &self.open, rows, &mut words),
         };
         let group =

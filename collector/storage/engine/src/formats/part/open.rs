@@ -19,9 +19,10 @@ use crate::formats::part::rollup::{KeyLocation, OtherKeys, Rollup};
 use crate::formats::part::schema::{ColumnKeys, FileLayout};
 use crate::formats::part::stream_numbers;
 use crate::formats::part::summary::{StoredPiece, decode_pieces};
+use crate::formats::part::table::unpacked;
 use crate::formats::part::write::PartFiles;
 use crate::formats::part::{INDEX_FILE, RECORDS_FILE};
-use crate::formats::shred::BodyKey;
+use crate::formats::shred::{BodyKey, FieldDirectory};
 use crate::limits::{GROUP_RECORDS_MAX, SHAPE_LIST_BYTES_MAX};
 use basics::{Disk, DiskFile, ErrorClass, OpenMode, error_chain};
 use bytes::{Buf, Bytes};
@@ -90,6 +91,7 @@ struct GroupWords {
     characters: CachedValue<Option<ColumnCharacters>>,
     spellings: CachedValue<Vec<u8>>,
     inventory: CachedValue<Option<Inventory>>,
+    field_directory: CachedValue<FieldDirectory>,
 }
 
 impl std::fmt::Debug for Part {
@@ -180,9 +182,10 @@ impl Part {
         Ok(others.is_some())
     }
 
-    /// The attributes that have columns.
-    pub(crate) fn typed_keys(&self) -> Result<Arc<[TypedKey]>, PartError> {
-        Ok(self.contents()?.typed.clone())
+    /// Reads which attributes have columns. It caches nothing, because its caller passes over all parts.
+    pub(crate) fn read_typed_keys(&self) -> Result<Vec<TypedKey>, PartError> {
+        let (_, keys) = self.read_schema(&self.dir.join(RECORDS_FILE))?;
+        Ok(keys.typed)
     }
 
     /// Calls `each` with the text of every shape, in the order of their numbers.
@@ -283,13 +286,18 @@ impl Part {
             .ok_or_else(|| PartError::malformed(&path, "a row group has an impossible length"))
     }
 
+    fn read_schema(&self, path: &Path) -> Result<(FileSchema, ColumnKeys), PartError> {
+        let schema = Footer::read(&*self.disk, path, self.files.records)?.schema(&self.layout)?;
+        let first_typed = FileLayout::new(&self.layout).first_typed();
+        let keys = schema.arrow.fields().get(first_typed..).and_then(ColumnKeys::from_fields);
+        let keys = keys.ok_or_else(|| PartError::malformed(path, "its columns are not those of this signal"))?;
+        Ok((schema, keys))
+    }
+
     fn read_contents(&self) -> Result<Contents, PartError> {
         let path = self.dir.join(RECORDS_FILE);
-        let schema = Footer::read(&*self.disk, &path, self.files.records)?.schema(&self.layout)?;
+        let (schema, ColumnKeys { typed, body }) = self.read_schema(&path)?;
         let file_layout = FileLayout::new(&self.layout);
-        let keys = schema.arrow.fields().get(file_layout.first_typed()..).and_then(ColumnKeys::from_fields);
-        let ColumnKeys { typed, body } =
-            keys.ok_or_else(|| PartError::malformed(&path, "its columns are not those of this signal"))?;
         let index = IndexReader::open(&self.disk, &self.dir.join(INDEX_FILE), self.files.index)?;
         let groups = group_facts::decode(&index.required(Section::Groups, 0)?)
             .ok_or_else(|| PartError::malformed(index.path(), "its list of row groups is truncated"))?;
@@ -442,6 +450,19 @@ impl Contents {
             let inventory = self.require_decoded(inventory, "the inventory of a row group cannot be read")?;
             let memory_bytes = size_of::<Inventory>() + bytes.len() + size_of_val(inventory.streams.as_slice());
             Ok((Some(inventory), memory_bytes as u64))
+        })
+    }
+
+    /// Where the rare fields of a row group are. It is empty where the index has none.
+    pub(crate) fn field_directory(&self, group: usize) -> Result<Arc<FieldDirectory>, PartError> {
+        self.group_words[group].field_directory.get_bulky(&self.cache(), || {
+            let bytes = self.index.section(Section::FieldDirectory, u32::try_from(group).unwrap_or(u32::MAX));
+            let Some(bytes) = self.note_damage(bytes)? else { return Ok((FieldDirectory::default(), 0)) };
+            let records = self.groups[group].records;
+            let directory = unpacked(&bytes).and_then(|plain| FieldDirectory::decode(&plain, &self.body, records));
+            let directory = self.require_decoded(directory, "the directory of a row group's fields cannot be read")?;
+            let bytes = directory.memory_bytes();
+            Ok((directory, bytes))
         })
     }
 

@@ -161,9 +161,12 @@ impl<'c> PackState<'_, 'c> {
         let values = self.values;
         let encoding = form.encoding;
         if encoding == Encoding::RLE_DICTIONARY {
-            let Some(numbered) = numbered(&values, self.dictionary_bytes_max)? else {
+            let Some(mut numbered) = numbered(&values, self.dictionary_bytes_max)? else {
                 return self.pack(Form { encoding: Encoding::PLAIN, ..form });
             };
+            if form.is_sorted {
+                numbered.sort(&values);
+            }
             self.chunk.put_dictionary(numbered.count, &numbered.bytes)?;
             let width = index_width(numbered.count, numbered.numbers.len());
             return self.put_pages(encoding, &|page, _, there| {
@@ -207,7 +210,10 @@ impl<'c> PackState<'_, 'c> {
         let mut first_there = 0;
         while first < self.values.len() {
             let mut end = self.values.len().min(first.saturating_add(self.page_records));
-            if !is_dictionary {
+            if self.values.count_there(first..end) == 0 {
+                // One page takes all nulls up to the next value.
+                end = self.values.there(end..self.values.len()).next().unwrap_or(self.values.len());
+            } else if !is_dictionary {
                 end = self.values.end_within(first..end, PAGE_BYTES);
             }
             let rows = first..end;

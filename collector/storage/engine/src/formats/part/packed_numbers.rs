@@ -2,7 +2,11 @@
 //!
 //! Source: parquet-format, Encodings.md.
 
-use crate::formats::part::thrift::{Unfamiliar, read_varint, unzigzag};
+mod deltas;
+
+pub(crate) use deltas::{DeltaReader, read_deltas, read_leading_deltas};
+
+use crate::formats::part::thrift::{Unfamiliar, read_varint};
 use arrow_buffer::{BooleanBuffer, BooleanBufferBuilder};
 
 /// Bit-packed numbers come in groups of this size.
@@ -70,6 +74,43 @@ pub(crate) fn read_positions(bytes: &[u8], count: usize) -> Result<Vec<i32>, Unf
     read_through(bytes, count, i32::MAX, |index| index)
 }
 
+/// Like [`read_positions`], for only the numbers at these ascending indexes.
+pub(crate) fn pick_positions(bytes: &[u8], indexes: &[usize]) -> Result<Vec<i32>, Unfamiliar> {
+    let (width, bytes) = bytes.split_first().filter(|(width, _)| **width < 32).ok_or(Unfamiliar)?;
+    let width = usize::from(*width);
+    let mut picked = Vec::with_capacity(indexes.len());
+    let mut end = 0;
+    each_piece(bytes, width, indexes.last().map_or(0, |last| last + 1), |piece| {
+        let (HybridPiece::Run(_, length) | HybridPiece::Bits(_, length)) = piece;
+        let start = end;
+        end += length;
+        let rest = &indexes[picked.len()..];
+        if rest.first().is_none_or(|next| *next >= end) {
+            return Ok(());
+        }
+        let wanted = &rest[..rest.partition_point(|index| *index < end)];
+        match piece {
+            HybridPiece::Run(number, _) => {
+                picked.resize(picked.len() + wanted.len(), i32::try_from(number).map_err(|_| Unfamiliar)?);
+            }
+            HybridPiece::Bits(bits, _) => {
+                picked.extend(wanted.iter().map(|index| number_at(bits, width, index - start)))
+            }
+        }
+        Ok(())
+    })?;
+    Ok(picked)
+}
+
+/// One of some bit-packed numbers of less than 32 bits.
+#[inline]
+fn number_at(bits: &[u8], width: usize, index: usize) -> i32 {
+    let bit = index * width;
+    let rest = &bits[bit / 8..];
+    let window = rest.first_chunk().map_or_else(|| little_endian(rest), |window| u64::from_le_bytes(*window));
+    low_half(window >> (bit % 8) & ((1 << width) - 1))
+}
+
 /// The dictionary values that such indexes refer to.
 pub(crate) fn read_values<V: Copy + Default>(
     bytes: &[u8],
@@ -119,72 +160,6 @@ fn read_through<V: Copy>(bytes: &[u8], count: usize, limit: i32, of: impl Fn(i32
     if values.len() == count && (count == 0 || highest < limit) { Ok(values) } else { Err(Unfamiliar) }
 }
 
-/// `count` numbers of 64 bits, by their differences.
-pub(crate) fn read_deltas(bytes: &[u8], count: usize) -> Result<Vec<u64>, Unfamiliar> {
-    let (mut numbers, _) = read_leading_deltas(bytes, count)?;
-    numbers.resize(count, numbers.last().copied().unwrap_or_default());
-    Ok(numbers)
-}
-
-/// Like [`read_deltas`], but may leave out repeats of the last number at the end. Also returns the bytes after the numbers.
-pub(crate) fn read_leading_deltas(bytes: &[u8], count: usize) -> Result<(Vec<u64>, &[u8]), Unfamiliar> {
-    let (block, bytes) = read_varint(bytes)?;
-    let (minis, bytes) = read_varint(bytes)?;
-    let (total, bytes) = read_varint(bytes)?;
-    let (first, mut bytes) = read_varint(bytes)?;
-    let block = usize::try_from(block);
-    let minis = usize::try_from(minis);
-    let block = block.map_err(|_| Unfamiliar)?;
-    let minis = minis.map_err(|_| Unfamiliar)?;
-    if usize::try_from(total) != Ok(count) || count == 0 || minis == 0 || block > BLOCK_MAX || block % minis != 0 {
-        return Err(Unfamiliar);
-    }
-    let mini = block / minis;
-    if mini == 0 || mini % GROUP != 0 {
-        return Err(Unfamiliar);
-    }
-    let mut numbers = Vec::with_capacity(count + mini);
-    let mut last = unzigzag(first).cast_unsigned();
-    numbers.push(last);
-    let mut repeats = 0;
-    while numbers.len() + repeats < count {
-        let (least, rest) = read_varint(bytes)?;
-        let least = unzigzag(least).cast_unsigned();
-        let (widths, rest) = rest.split_at_checked(minis).ok_or(Unfamiliar)?;
-        bytes = rest;
-        if least == 0 && widths.iter().all(|width| *width == 0) {
-            repeats += block;
-            continue;
-        }
-        numbers.resize(numbers.len() + std::mem::take(&mut repeats), last);
-        for width in widths {
-            if numbers.len() >= count {
-                break;
-            }
-            let width = usize::from(*width);
-            if width > 64 {
-                return Err(Unfamiliar);
-            }
-            let (packed, rest) = bytes.split_at_checked(width * mini / GROUP).ok_or(Unfamiliar)?;
-            bytes = rest;
-            let start = numbers.len();
-            numbers.resize(start + mini, 0);
-            if width > 0 {
-                unpack(packed, width, &mut numbers[start..]);
-            }
-            for number in &mut numbers[start..] {
-                last = last.wrapping_add(least.wrapping_add(*number));
-                *number = last;
-            }
-        }
-    }
-    numbers.truncate(count);
-    Ok((numbers, bytes))
-}
-
-/// Blocks of other writers have 128 or 256 numbers.
-const BLOCK_MAX: usize = 1 << 16;
-
 /// How many groups are unpacked between two checks of their values.
 const GROUPS_AT_ONCE: usize = 32;
 
@@ -214,6 +189,25 @@ static UNPACK_SLOTS: [Unpack<i32>; 32] = {
     }
     of_each!(1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23 24 25 26 27 28 29 30 31)
 };
+
+/// By width, like `UNPACK`: the wrapping sum of whole groups.
+static SUM: [fn(&[u8]) -> u64; 65] = {
+    macro_rules! of_each {
+        ($($width:literal)*) => { [|_| 0, $(sum_groups::<$width>),*] };
+    }
+    of_each!(
+        1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23 24 25 26 27 28 29 30 31 32
+        33 34 35 36 37 38 39 40 41 42 43 44 45 46 47 48 49 50 51 52 53 54 55 56 57 58 59 60 61 62 63 64
+    )
+};
+
+fn sum_groups<const WIDTH: usize>(packed: &[u8]) -> u64 {
+    let mut sum = 0;
+    for group in packed.as_chunks::<WIDTH>().0 {
+        sum = unpacked_group(group, WIDTH).iter().fold(sum, |sum: u64, number| sum.wrapping_add(*number));
+    }
+    sum
+}
 
 fn low_half(number: u64) -> i32 {
     let [a, b, c, d, ..] = number.to_le_bytes();

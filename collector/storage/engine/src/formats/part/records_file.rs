@@ -147,6 +147,11 @@ impl RecordsWriter {
         })
     }
 
+    /// Sets how the form of a column follows its values.
+    pub(crate) fn choose_forms(&mut self, column: usize, choice: Choice) {
+        self.choices[column] = Some(choice);
+    }
+
     /// Writes a row group: one array for each field of the schema, all of one length.
     pub(crate) fn write_group(&mut self, columns: &[ArrayRef]) -> Result<(), PartError> {
         self.write_columns(&columns.iter().cloned().map(Column::New).collect::<Vec<Column>>())

@@ -160,6 +160,10 @@ pub(crate) fn properties(layout: &Layout, keys: &ColumnKeys, zstd_level: i32) ->
             .set_column_dictionary_enabled(column_path(name), false)
             .set_column_encoding(column_path(name), Encoding::DELTA_BINARY_PACKED)
             .set_column_statistics_enabled(column_path(name), EnabledStatistics::Chunk);
+        // Queries read few records of a row group with rare fields.
+        if keys.body.iter().any(|key| key.path().is_none()) {
+            builder = builder.set_column_data_page_row_count_limit(column_path(name), PAGE_RECORDS);
+        }
     }
     for (field, storage) in layout.own() {
         let path = column_path(field.name());

@@ -41,8 +41,9 @@ pub(crate) struct SplicedGroup {
 /// The batch's columns of times and of streams.
 const TIME: usize = 0;
 const STREAM: usize = 2;
-/// The sections of an index that hold the words of a row group.
-const WORDS: [Section; 4] = [Section::MessageWordSet, Section::ValueWordSet, Section::Letters, Section::ValueLetters];
+/// The sections of an index that a row group keeps as they are.
+const COPIED: [Section; 5] =
+    [Section::MessageWordSet, Section::ValueWordSet, Section::Letters, Section::ValueLetters, Section::FieldDirectory];
 
 /// Renumbers a row group, opened as `batch`, for the part that is being written, given that part's typed columns and
 /// the new number of each shape. `None` when the row group must be repacked: a value moves between columns, a field of
@@ -107,7 +108,7 @@ pub(crate) fn spliced(
     let mut words = Vec::from_iter((!spellings.is_empty()).then_some((Section::Spellings, spellings)));
     let other_paths = group.inventory()?.as_ref().as_ref().map_or(NameSet::ANY, |inventory| inventory.fields.clone());
     words.push((Section::Inventory, Inventory::new(&counted, other_paths).encode()));
-    for section in WORDS {
+    for section in COPIED {
         words.extend(group.index_section(section)?.map(|bytes| (section, bytes)));
     }
     if let Some(bytes) = group.index_section(Section::Characters)?

@@ -283,7 +283,7 @@ fn a_part_has_columns_for_what_its_own_records_have() {
     let records: Vec<Sample> = std::iter::once(late).chain((1..9).map(other)).collect();
     let range = TimeRange { start: Timestamp(0), end: Timestamp(10) };
     let part = write(&disk, &[Arc::new(batch(&records))], range).unwrap();
-    let keys: Vec<String> = part.typed_keys().unwrap().iter().map(|typed| typed.key.to_string()).collect();
+    let keys: Vec<String> = part.read_typed_keys().unwrap().iter().map(|typed| typed.key.to_string()).collect();
     assert_eq!(keys, ["user"]);
     assert_eq!(lines(read_groups(&part).into_iter().flatten()), lines(records[..1].to_vec()));
 }

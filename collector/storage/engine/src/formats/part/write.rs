@@ -12,12 +12,14 @@ use crate::formats::part::gather::{Gatherer, Group};
 use crate::formats::part::group_facts::{self, GroupFacts};
 use crate::formats::part::index_file::{IndexWriter, Section};
 use crate::formats::part::inventory::Inventory;
+use crate::formats::part::pack::form::Choice;
 use crate::formats::part::records_file::{Column, FileFacts, RecordsWriter};
 use crate::formats::part::rollup::{CountedColumns, RollupCounter, StoredCounts};
 use crate::formats::part::schema::{ColumnKeys, FileLayout, arrow_schema, properties};
 use crate::formats::part::splice::SplicedGroup;
 use crate::formats::part::stream_numbers::StreamNumbers;
 use crate::formats::part::summary::SummaryWriter;
+use crate::formats::part::table::packed;
 use crate::formats::part::words::{GroupWords, LetteredShapes, UNSHAPED, WordReader};
 use crate::formats::part::{INDEX_FILE, RECORDS_FILE};
 use crate::formats::shred::{BodyKey, ReferencedColumns, ShreddedColumns, shred};
@@ -211,7 +213,7 @@ pub fn write_part(
     let mut gatherer = Gatherer::new(layout);
     for (rows, mut words) in groups {
         let rows = match &classes {
-            Some(classes) => classes.group_rows(batches, &rows, &lettered, &mut words),
+            Some(classes) => classes.group_rows(layout, batches, &rows, &lettered, &mut words),
             None => lettered.behind_others(layout, batches, rows, &mut words),
         };
         for shape in words.shapes.iter_mut().filter(|shape| **shape != UNSHAPED) {
@@ -418,6 +420,7 @@ pub(crate) struct PartWriter<'a> {
     counted: Vec<usize>,
     /// The first column of an attribute.
     first_typed: usize,
+    zstd_level: i32,
 }
 
 impl<'a> PartWriter<'a> {
@@ -437,10 +440,15 @@ impl<'a> PartWriter<'a> {
         let first_typed = file_layout.first_typed();
         // Nearly every query reads the times, and their differences are the fastest to unpack.
         let adaptive = TIME + 1..schema.fields().len();
+        let first_body = schema.fields().len() - body.len();
+        let mut records = RecordsWriter::create(disk, &dir.join(RECORDS_FILE), schema, properties, adaptive)?;
+        for (column, _) in (first_body..).zip(&body).filter(|(_, key)| key.path().is_none()) {
+            records.choose_forms(column, Choice::SHARED);
+        }
         Ok(PartWriter {
             layout,
             shapes,
-            records: RecordsWriter::create(disk, &dir.join(RECORDS_FILE), schema, properties, adaptive)?,
+            records,
             index: IndexWriter::create(disk, &dir.join(INDEX_FILE))?,
             groups: Vec::new(),
             rollups: RollupCounter::new(typed.len()),
@@ -449,12 +457,15 @@ impl<'a> PartWriter<'a> {
             typed,
             body,
             first_typed,
+            zstd_level: settings.zstd_level,
         })
     }
 
     /// Notes that row groups will have few streams and long time ranges, so they are counted in more time slots.
     pub(crate) fn expect_clusters(&mut self) {
         self.rollups.use_more_slots();
+        // Neighbouring records are far apart in time, so differences may not be the smallest form.
+        self.records.choose_forms(TIME, Choice::default());
     }
 
     /// Adds a row group. `streams` has the numbers of its streams.
@@ -512,13 +523,16 @@ impl<'a> PartWriter<'a> {
         };
         let times = || &**group.columns[TIME].as_primitive::<TimestampNanosecondType>().values();
         let ids = |width| layout.ids(width, own_column);
-        let ShreddedColumns { kept, skeletons, columns, spellings, other_paths } =
+        let ShreddedColumns { kept, skeletons, columns, spellings, other_paths, directory } =
             shred(bodies, &self.body, ReferencedColumns::new(&times, &ids));
         let mut all: Vec<Column> = group.columns.iter().cloned().chain([skeletons]).map(Column::New).collect();
         all[file.own(message.text)] = Column::New(kept);
         all.extend(columns.into_iter().map(|(values, present)| Column::Sparse(values, present)));
         self.records.write_columns(&all)?;
         self.index.add(Section::Spellings, number, &spellings)?;
+        if let Some(directory) = directory {
+            self.index.add(Section::FieldDirectory, number, &packed(&directory, self.zstd_level))?;
+        }
         Ok(other_paths)
     }
 

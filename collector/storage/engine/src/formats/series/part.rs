@@ -53,6 +53,11 @@ impl SeriesContext {
         SeriesContext { cache: Arc::new(IndexCache::new(kept_bytes)), hash }
     }
 
+    /// Frees the cached indexes of parts that are gone.
+    pub fn sweep_cache(&self) {
+        self.cache.sweep();
+    }
+
     /// The hash that rows with these labels have.
     pub fn hash(&self, labels: &LabelSet) -> u64 {
         self.hash.hash(labels)

@@ -4,7 +4,7 @@ use crate::formats::part::PartError;
 use crate::formats::part::chunk_pages::{ChunkPages, PageKind, PagePacking};
 use crate::formats::part::index_cache::IndexCache;
 use crate::formats::part::index_file::{check, read_at};
-use crate::formats::part::packed_numbers::read_deltas;
+use crate::formats::part::packed_numbers::DeltaReader;
 use crate::formats::series::histograms::read_row;
 use crate::formats::series::index::{GroupRows, RowFacts, ValueForm};
 use crate::formats::series::lists::{BASIC_LISTS, LISTS, List, RowKind};
@@ -33,13 +33,46 @@ pub struct RowReader {
 struct OpenPage {
     /// Its rows; none when nothing is unpacked.
     rows: Range<usize>,
-    /// For a page of texts, the end of each in `texts`.
-    numbers: Vec<u64>,
+    /// How many elements it has.
+    count: usize,
+    elements: Elements,
     texts: String,
     /// As stored in the file.
     packed: Vec<u8>,
     /// The row that was read last, and where its numbers are.
     at: (usize, Range<usize>),
+}
+
+/// The elements of a page. Those of a page of texts are the ends of the texts.
+enum Elements {
+    Decoded(Vec<u64>),
+    /// Differences are decoded on demand, because a query for a few series wants few rows of each page.
+    Deltas {
+        bytes: Vec<u8>,
+        reader: DeltaReader,
+    },
+}
+
+impl Default for Elements {
+    fn default() -> Elements {
+        Elements::Decoded(Vec::new())
+    }
+}
+
+impl OpenPage {
+    /// Some elements. Of differences, only those of the row that was opened last are decoded.
+    fn elements(&self, range: Range<usize>) -> &[u64] {
+        match &self.elements {
+            Elements::Decoded(numbers) => &numbers[range],
+            Elements::Deltas { reader, .. } => reader.get(range),
+        }
+    }
+
+    /// Its memory once all elements are decoded.
+    fn memory_bytes(&self) -> usize {
+        let encoded = if let Elements::Deltas { bytes, .. } = &self.elements { bytes.len() } else { 0 };
+        self.count * size_of::<u64>() + encoded + self.texts.len() + self.packed.len()
+    }
 }
 
 /// The memory of an exemplar without its labels, and of one name or value of a label.
@@ -76,7 +109,7 @@ impl RowReader {
 
     /// The memory of its unpacked pages.
     pub fn memory_bytes(&self) -> usize {
-        self.pages.iter().map(|page| page.numbers.len() * size_of::<u64>() + page.texts.len() + page.packed.len()).sum()
+        self.pages.iter().map(OpenPage::memory_bytes).sum()
     }
 
     /// What deletes have left of a row's times within a range. `None` when they have removed none.
@@ -248,7 +281,7 @@ impl RowReader {
     /// The list of the row that was opened last.
     fn list(&self, list: List) -> &[u64] {
         let page = &self.pages[list as usize];
-        &page.numbers[page.at.1.clone()]
+        page.elements(page.at.1.clone())
     }
 
     /// Unpacks the page with a row's list, for [`RowReader::list`].
@@ -265,6 +298,12 @@ impl RowReader {
         let (from_row, from) = if open.at.0 <= row { (open.at.0, open.at.1.start) } else { (open.rows.start, 0) };
         let start = from + (from_row..row).map(|row| rows.length(row, list)).sum::<usize>();
         open.at = (row, start..start + rows.length(row, list));
+        if let Elements::Deltas { bytes, reader } = &mut open.elements
+            && reader.decode(bytes, open.at.1.clone()).is_err()
+        {
+            *open = OpenPage::default();
+            return Err(self.mismatch());
+        }
         Ok(())
     }
 
@@ -289,26 +328,26 @@ impl RowReader {
         let count = page.rows.clone().map(|row| rows.length(row, list)).sum();
         let at = (page.rows.start, 0..0);
         // Series that are measured at one moment have the same times.
-        if last.packed == bytes && last.numbers.len() == count {
+        if last.packed == bytes && last.count == count {
             return Ok(OpenPage { rows: page.rows.clone(), at, ..last });
         }
         let is_possible = count <= ROW_SAMPLES_MAX;
-        let (numbers, texts) = if is_possible {
+        let (elements, texts) = if is_possible {
             unpacked(&bytes, count, list.form()).ok_or_else(|| self.mismatch())?
         } else {
             return Err(self.mismatch());
         };
-        Ok(OpenPage { rows: page.rows.clone(), numbers, texts, packed: bytes, at })
+        Ok(OpenPage { rows: page.rows.clone(), count, elements, texts, packed: bytes, at })
     }
 }
 
 /// Returns the offset at which the first `count` texts of a page end.
 fn texts_end(page: &OpenPage, count: usize) -> usize {
-    page.numbers[..count].last().and_then(|end| usize::try_from(*end).ok()).unwrap_or(0)
+    page.elements(0..count).last().and_then(|end| usize::try_from(*end).ok()).unwrap_or(0)
 }
 
 /// The elements of a page; `None` unless there are exactly `count`.
-fn unpacked(bytes: &[u8], count: usize, form: ListForm) -> Option<(Vec<u64>, String)> {
+fn unpacked(bytes: &[u8], count: usize, form: ListForm) -> Option<(Elements, String)> {
     let page = ChunkPages::new(bytes, PagePacking::Zstd, PAGE_BYTES_MAX).next().ok()??;
     let plain = page.unpack(bytes).ok()?;
     if page.kind != PageKind::Data {
@@ -318,7 +357,10 @@ fn unpacked(bytes: &[u8], count: usize, form: ListForm) -> Option<(Vec<u64>, Str
     let mut rest = behind_levels(behind_levels(&plain)?)?;
     let mut texts = String::new();
     let numbers = match form {
-        ListForm::Deltas | ListForm::AlignedDeltas | ListForm::NarrowDeltas => read_deltas(rest, count).ok()?,
+        ListForm::Deltas | ListForm::AlignedDeltas | ListForm::NarrowDeltas => {
+            let reader = DeltaReader::new(rest, count).ok()?;
+            return Some((Elements::Deltas { bytes: rest.to_vec(), reader }, texts));
+        }
         ListForm::Split if rest.len() != count.checked_mul(8)? => return None,
         ListForm::Split => {
             let mut numbers = vec![0u64; count];
@@ -338,7 +380,7 @@ fn unpacked(bytes: &[u8], count: usize, form: ListForm) -> Option<(Vec<u64>, Str
             ends.collect::<Option<_>>()?
         }
     };
-    Some((numbers, texts))
+    Some((Elements::Decoded(numbers), texts))
 }
 
 fn behind_levels(bytes: &[u8]) -> Option<&[u8]> {

@@ -16,6 +16,12 @@ pub(crate) fn is_reference(stored: &str) -> bool {
     matches!(stored.as_bytes(), [b'\\', b'T' | b'S' | b'0'..=b'9', ..])
 }
 
+/// True for a reference to the time that is followed by nothing, or by the zone of UTC.
+pub(crate) fn is_time_reference(stored: &str) -> bool {
+    let [b'\\', b'0'..=b'9', zone @ ..] = stored.as_bytes() else { return false };
+    matches!(zone, b"" | b"Z" | b"+00:00" | b"+0000")
+}
+
 /// The columns that references stand for. Each is loaded when it is first needed.
 pub(crate) struct ReferencedColumns<'a> {
     load_times: &'a dyn Fn() -> &'a [i64],

@@ -3,6 +3,7 @@
 //! A line without any of its values is its *outline*. Few outlines serve millions of lines, so paths are worked out and
 //! looked up once for each outline.
 
+use super::directory::{DirectoryWriter, LineField};
 use super::key::{BodyKey, BodyKind, KINDS, Spelling};
 use super::leaves::{Leaf, LinePaths, find_leaves, has_unlisted_fields, write_outline};
 use super::references::ReferencedColumns;
@@ -38,6 +39,8 @@ pub(crate) struct ShreddedColumns {
     pub(crate) spellings: Vec<u8>,
     /// The paths that have a value outside of their named columns.
     pub(crate) other_paths: NameSet,
+    /// The encoded [`super::FieldDirectory`] of a row group, if it has one.
+    pub(crate) directory: Option<Vec<u8>>,
 }
 
 impl<'a> Bodies<'a> {
@@ -110,7 +113,7 @@ fn shred_lines(
             codes.append_null();
             continue;
         }
-        let (code, columns) = outlines.plan(line, &leaves);
+        let (code, columns) = outlines.plan(row, line, &leaves);
         for (leaf, column) in leaves.iter().zip(columns) {
             if let Some(column) = column {
                 builders[usize::from(*column)].push(row, &line[leaf.bytes.clone()], leaf.bits, referenced.as_mut());
@@ -136,7 +139,10 @@ fn shred_lines(
     };
     let (values, spellings): (Vec<_>, _) = builders.into_iter().map(Builder::finish).unzip();
     let present = present.into_iter().map(|bits| NullBuffer::new(BooleanBuffer::new(bits.into(), 0, records)));
+    // Where any name may occur, some lines may have fields that are not among their leaves.
+    let directory = if outlines.other_paths.is_any() { None } else { outlines.directory.encode(keys, records) };
     ShreddedColumns {
+        directory,
         kept: Arc::new(kept),
         skeletons,
         columns: values.into_iter().zip(present).collect(),
@@ -147,8 +153,10 @@ fn shred_lines(
 
 /// The code of the empty skeleton, for lines that have no value in a column.
 const KEPT: i32 = 0;
-/// A plan holds about this much for each leaf: its column, and the hash of its path.
-const LEAF_BYTES: usize = 8;
+/// A string with this many digits is taken for an id. A mistake only costs compression.
+const ID_DIGITS_MIN: usize = 2;
+/// A plan holds about this much for each leaf: its column, and the hash and the number of its path.
+const LEAF_BYTES: usize = 12;
 
 /// The recent outlines, and the skeletons of the current call.
 #[derive(Debug)]
@@ -161,6 +169,8 @@ struct Outlines {
     /// By type.
     shared: [SharedColumns; KINDS.len()],
     other_paths: NameSet,
+    /// Stays empty in the head.
+    directory: DirectoryWriter,
     /// Indexes into `plans`.
     known: HashMap<Vec<u8>, usize, TextHash>,
     known_bytes: usize,
@@ -185,16 +195,31 @@ impl SharedColumns {
         self.columns.iter().copied().find(|column| taken >> column & 1 == 0)
     }
 
+    /// Chooses a column whose bit in `taken` is not set, for a path that has this value in its first line.
+    fn choose(&mut self, path: &str, kind: BodyKind, value: &str, taken: u128) -> Option<u8> {
+        match kind {
+            // Ids need no dictionary, and would widen the codes of words. So they fill the columns from the last one.
+            BodyKind::Str if value.bytes().filter(u8::is_ascii_digit).count() >= ID_DIGITS_MIN => {
+                self.columns.iter().copied().rfind(|column| taken >> column & 1 == 0)
+            }
+            BodyKind::Str => self.take_turn(path, self.columns.len().div_ceil(2), taken),
+            // These gain more from one dictionary or one page than from being apart.
+            BodyKind::Bool | BodyKind::Double => self.first_free(taken),
+            BodyKind::Int | BodyKind::Json => self.take_turn(path, self.columns.len(), taken),
+        }
+    }
+
     /// Chooses a column whose bit in `taken` is not set.
     ///
     /// Paths take turns, and each keeps its column where it can. So a column mixes few paths, which compresses better.
-    fn choose(&mut self, path: String, taken: u128) -> Option<u8> {
+    /// The turns go through the first `spread` columns.
+    fn take_turn(&mut self, path: &str, spread: usize, taken: u128) -> Option<u8> {
         if self.paths.len() >= LISTED_NAMES_MAX {
             self.paths.clear();
         }
         let next = self.paths.len();
-        let number = *self.paths.entry(path).or_insert(next);
-        let (before, after) = self.columns.split_at(number.checked_rem(self.columns.len())?);
+        let number = *self.paths.entry(path.to_owned()).or_insert(next);
+        let (before, after) = self.columns.split_at(number.checked_rem(spread.min(self.columns.len()))?);
         after.iter().chain(before).copied().find(|column| taken >> column & 1 == 0)
     }
 }
@@ -206,6 +231,8 @@ struct Plan {
     columns: Vec<Option<u8>>,
     /// The paths that get no named column.
     other_paths: NameSet,
+    /// The same paths, for the directory.
+    fields: Vec<LineField>,
     /// The last call that had such a line.
     call: u64,
     /// The code of their skeleton in that call, if they all have the same.
@@ -229,6 +256,7 @@ impl Outlines {
             columns,
             shared,
             other_paths: NameSet::EMPTY,
+            directory: DirectoryWriter::default(),
             known: HashMap::default(),
             known_bytes: 0,
             plans: Vec::new(),
@@ -245,10 +273,11 @@ impl Outlines {
     }
 
     /// The code of a line's skeleton, and the column of each leaf.
-    fn plan(&mut self, line: &str, leaves: &[Leaf]) -> (i32, &[Option<u8>]) {
+    fn plan(&mut self, row: usize, line: &str, leaves: &[Leaf]) -> (i32, &[Option<u8>]) {
         write_outline(line, leaves, &mut self.outline);
         let index = self.known.get(&self.outline).copied().unwrap_or_else(|| self.add_plan(line, leaves));
         let plan = &mut self.plans[index];
+        self.directory.add_line(row, &plan.fields);
         if plan.call != self.call {
             plan.call = self.call;
             plan.code = plan.columns.iter().all(Option::is_none).then_some(KEPT);
@@ -294,8 +323,10 @@ impl Outlines {
     fn new_plan(&mut self, line: &str, leaves: &[Leaf]) -> Plan {
         let mut other_paths = if has_unlisted_fields(line, leaves) { NameSet::ANY } else { NameSet::EMPTY };
         let paths = LinePaths::new(line, leaves);
+        let mut fields = Vec::new();
         for object in &paths.objects {
             other_paths.add(object);
+            fields.extend(self.listed_field(object, None));
         }
         let mut columns = vec![None; leaves.len()];
         let mut taken = 0;
@@ -309,13 +340,23 @@ impl Outlines {
             if column.is_none() {
                 other_paths.add(&path.text);
                 *column = kind.and_then(|kind| match self.target {
-                    Target::RowGroup => self.shared[kind as usize].choose(path.text, taken),
+                    Target::RowGroup => {
+                        self.shared[kind as usize].choose(&path.text, kind, &line[leaf.bytes.clone()], taken)
+                    }
                     Target::Head => self.shared[kind as usize].first_free(taken),
                 });
                 taken |= column.map_or(0, |column| 1 << column);
+                fields.extend(self.listed_field(&path.text, *column));
             }
         }
-        Plan { columns, other_paths, call: 0, code: None }
+        Plan { columns, other_paths, fields, call: 0, code: None }
+    }
+
+    fn listed_field(&mut self, path: &str, column: Option<u8>) -> Option<LineField> {
+        match self.target {
+            Target::RowGroup => self.directory.field(path, column),
+            Target::Head => None,
+        }
     }
 }
 

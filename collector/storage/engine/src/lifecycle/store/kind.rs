@@ -106,6 +106,9 @@ pub trait PartKind: Sized + Send + Sync {
         Err(PartReadError::Failed { class: ErrorClass::Internal, reason })
     }
 
+    /// Frees the cached indexes of parts that were merged or have expired.
+    fn sweep_cache(&self) {}
+
     /// Loads the indexes that the next queries are likely to need.
     fn prefetch(_store: &Store<Self>, _is_stopped: &dyn Fn() -> bool) {}
 }

@@ -32,6 +32,8 @@ pub trait Lifecycle: Sync {
     fn newest_part(&self) -> Option<PartId>;
     /// See [`Store::part_stats`].
     fn part_stats(&self) -> PartStats;
+    /// See [`PartKind::sweep_cache`].
+    fn sweep_cache(&self);
     /// See [`PartKind::prefetch`].
     fn prefetch(&self, is_stopped: &dyn Fn() -> bool);
     /// What was wrong with one of the manifest's two copies when the store was opened. Opening has repaired it.
@@ -101,6 +103,10 @@ impl<K: PartKind + 'static> Lifecycle for Store<K> {
 
     fn prefetch(&self, is_stopped: &dyn Fn() -> bool) {
         K::prefetch(self, is_stopped);
+    }
+
+    fn sweep_cache(&self) {
+        self.kind().sweep_cache();
     }
 
     fn manifest_repair(&self) -> Option<&str> {

@@ -121,7 +121,7 @@ impl PartStore {
             // A seal must not wait for a bucket.
             parts.retain(|part| !part.is_remote());
             parts.sort_unstable_by_key(|part| part.id());
-            parts.iter().filter_map(|part| part.part().typed_keys().ok()).flat_map(|keys| keys.to_vec()).collect()
+            parts.iter().filter_map(|part| part.part().read_typed_keys().ok()).flatten().collect()
         });
     }
 }
@@ -289,6 +289,10 @@ impl PartKind for Records {
         retention: &TenantRetention<'_>,
     ) -> Result<PartExpiry, PartReadError> {
         classes::read(store.layout(), part, retention)
+    }
+
+    fn sweep_cache(&self) {
+        self.index_cache.sweep();
     }
 
     fn prefetch(store: &PartStore, is_stopped: &dyn Fn() -> bool) {

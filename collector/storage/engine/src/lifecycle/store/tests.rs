@@ -302,7 +302,7 @@ fn of_keys_that_differ_in_case_one_has_columns_in_all_parts_of_a_store() {
             .iter()
             .map(|part| {
                 let mut keys: Vec<String> =
-                    part.part().typed_keys().unwrap().iter().map(|typed| typed.key.to_string()).collect();
+                    part.part().read_typed_keys().unwrap().iter().map(|typed| typed.key.to_string()).collect();
                 keys.sort_unstable();
                 keys
             })

@@ -3,7 +3,6 @@
 use super::prefixed::PrefixedTexts;
 use super::{Gather, Nulls, PageValues, Rows, spread, to_index};
 use crate::formats::part::chunk_pages::Layout;
-use crate::formats::part::packed_numbers::read_positions;
 use crate::formats::part::thrift::Unfamiliar;
 use arrow_array::types::{ByteArrayType, Int32Type};
 use arrow_array::{ArrayRef, DictionaryArray, GenericByteArray, PrimitiveArray, StringArray};
@@ -106,17 +105,19 @@ impl<T> Default for Texts<T> {
 
 impl<T: ByteArrayType<Offset = i32>> Gather for Texts<T> {
     fn take(&mut self, values: &PageValues<'_>, rows: Rows<'_>) -> Result<(), Unfamiliar> {
-        self.nulls.take(self.texts.len(), values.nulls.as_ref(), rows);
-        if values.there == 0 {
+        let picked = values.pick(rows);
+        let nulls = values.wanted_nulls(picked.as_ref());
+        self.nulls.take(self.texts.len(), nulls, rows);
+        if !values.has_wanted(picked.as_ref()) {
             return self.texts.push_repeated(&[], rows.len());
         }
-        match (values.page.layout, rows.only) {
+        match (values.page.layout, &picked) {
             (Layout::Plain, None) => self.texts.push_plain(values.bytes, rows.count, values.nulls.as_ref()),
-            (Layout::Plain, Some(only)) => {
+            (Layout::Plain, Some(picked)) => {
                 let mut rest = values.bytes;
                 let mut passed = 0;
-                values.positions(rows, only).into_iter().try_for_each(|index| {
-                    let Some(index) = index else { return self.texts.push(&[]) };
+                picked.by_record(&picked.indexes).try_for_each(|index| {
+                    let Some(&index) = index else { return self.texts.push(&[]) };
                     for _ in passed..index {
                         next_text(&mut rest)?;
                     }
@@ -129,33 +130,28 @@ impl<T: ByteArrayType<Offset = i32>> Gather for Texts<T> {
                 rows.count,
                 values.nulls.as_ref(),
             ),
-            (Layout::Prefixed, Some(only)) => {
+            (Layout::Prefixed, Some(picked)) => {
                 let texts = PrefixedTexts::read(values.bytes, values.there)?;
                 let mut suffixes = texts.suffixes();
                 let mut passed = 0;
-                values.positions(rows, only).into_iter().try_for_each(|index| {
-                    let Some(index) = index else { return self.texts.push(&[]) };
+                picked.by_record(&picked.indexes).try_for_each(|index| {
+                    let Some(&index) = index else { return self.texts.push(&[]) };
                     let skipped = index - std::mem::replace(&mut passed, index + 1);
                     let suffix = suffixes.nth(skipped).ok_or(Unfamiliar)?;
-                    self.texts.push(&[texts.prefix, &texts.bytes[suffix]].concat())
+                    self.texts.bytes.extend_from_slice(texts.prefix);
+                    self.texts.push(&texts.bytes[suffix])
                 })
             }
-            (Layout::Numbers, only) => {
+            (Layout::Numbers, _) => {
                 let distinct = values.dictionary()?.texts()?;
-                let numbers = read_positions(values.bytes, values.there)?;
-                if let Some(only) = only {
-                    return values.positions(rows, only).into_iter().try_for_each(|index| {
-                        let text = index.map(|index| distinct.get(numbers.get(index))).transpose()?;
-                        self.texts.push(text.unwrap_or_default())
-                    });
-                }
-                if values.nulls.is_none() {
+                let numbers = values.codes(picked.as_ref())?;
+                if nulls.is_none() {
                     let mut runs = numbers.chunk_by(|current, next| current == next);
                     return runs.try_for_each(|run| self.texts.push_repeated(distinct.get(run.first())?, run.len()));
                 }
                 let mut numbers = numbers.iter();
-                for row in 0..rows.count {
-                    let is_there = values.nulls.as_ref().is_none_or(|nulls| nulls.is_valid(row));
+                for row in 0..rows.len() {
+                    let is_there = nulls.is_none_or(|nulls| nulls.is_valid(row));
                     self.texts.push(if is_there { distinct.get(numbers.next())? } else { &[] })?;
                 }
                 Ok(())
@@ -187,43 +183,45 @@ impl DistinctTexts {
     pub(super) fn new(known: Option<StringArray>) -> DistinctTexts {
         DistinctTexts { known, ..DistinctTexts::default() }
     }
+
+    /// Copies the texts that these codes stand for, and replaces each code by the number of its copy.
+    fn renumber(&mut self, codes: &mut [i32], texts: &DictionaryTexts<'_>) -> Result<(), Unfamiliar> {
+        let distinct = self.distinct.get_or_insert_default();
+        self.picked.resize(texts.starts.len(), None);
+        for code in codes {
+            let picked = self.picked.get_mut(to_index(Some(code))?).ok_or(Unfamiliar)?;
+            *code = match *picked {
+                Some(number) => number,
+                None => {
+                    distinct.push(texts.get(Some(code))?)?;
+                    *picked.insert(i32::try_from(distinct.len() - 1).map_err(|_| Unfamiliar)?)
+                }
+            };
+        }
+        Ok(())
+    }
 }
 
 impl Gather for DistinctTexts {
     fn take(&mut self, values: &PageValues<'_>, rows: Rows<'_>) -> Result<(), Unfamiliar> {
-        self.nulls.take(self.positions.len(), values.nulls.as_ref(), rows);
-        if values.there == 0 {
+        let picked = values.pick(rows);
+        let nulls = values.wanted_nulls(picked.as_ref());
+        self.nulls.take(self.positions.len(), nulls, rows);
+        if !values.has_wanted(picked.as_ref()) {
             self.positions.resize(self.positions.len() + rows.len(), 0);
             return Ok(());
         }
         if values.page.layout != Layout::Numbers {
             return Err(Unfamiliar);
         }
-        let numbers = read_positions(values.bytes, values.there)?;
+        let mut codes = values.codes(picked.as_ref())?;
         let dictionary = values.dictionary()?;
-        let Some(only) = rows.only else {
-            if self.known.is_none() {
-                self.known = Some(dictionary.distinct()?);
-            }
-            return spread(&mut self.positions, numbers, rows.count, values.nulls.as_ref());
-        };
-        let texts = dictionary.texts()?;
-        let distinct = self.distinct.get_or_insert_default();
-        self.picked.resize(texts.starts.len(), None);
-        for index in values.positions(rows, only) {
-            let Some(index) = index else {
-                self.positions.push(0);
-                continue;
-            };
-            let number = numbers.get(index);
-            let picked = self.picked.get_mut(to_index(number)?).ok_or(Unfamiliar)?;
-            if picked.is_none() {
-                *picked = Some(i32::try_from(distinct.len()).map_err(|_| Unfamiliar)?);
-                distinct.push(texts.get(number)?)?;
-            }
-            self.positions.extend(*picked);
+        if picked.is_some() {
+            self.renumber(&mut codes, &dictionary.texts()?)?;
+        } else if self.known.is_none() {
+            self.known = Some(dictionary.distinct()?);
         }
-        Ok(())
+        spread(&mut self.positions, codes, rows.len(), nulls)
     }
 
     fn finish(self: Box<Self>) -> Result<ArrayRef, Unfamiliar> {

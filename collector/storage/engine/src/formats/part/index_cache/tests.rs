@@ -139,3 +139,17 @@ fn small_values_leave_a_quarter_to_bulky_ones() {
     }
     assert!(word_set.get_bulky(&reader.cache, || Err("read again")).is_ok());
 }
+
+#[test]
+fn a_sweep_frees_the_sections_of_a_deleted_part_although_the_cache_is_not_full() {
+    let reader = CountingReader::new(1_000, 1);
+    reader.get(0);
+    let part = CachedValue::<CachedValue<()>>::default();
+    let contents = part.get(&reader.cache, || Ok::<_, ()>((CachedValue::default(), 10))).unwrap();
+    let section = contents.get_bulky(&reader.cache, || Ok::<_, ()>(((), 10))).unwrap();
+    drop((part, contents));
+    reader.cache.sweep();
+    assert_eq!(Arc::strong_count(&section), 1);
+    reader.get(0);
+    assert_eq!(reader.reads.get(), 1);
+}

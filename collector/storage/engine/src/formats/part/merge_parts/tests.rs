@@ -249,6 +249,19 @@ fn a_merged_part_has_the_shapes_of_all_and_finds_their_words() {
 }
 
 #[test]
+fn the_largest_input_keeps_its_shapes_and_is_copied_when_not_all_shapes_fit() {
+    let disk = Arc::new(FaultyDisk::new(1));
+    let layout = message_layout();
+    let lines = vec!["one"; 3 * SETTINGS.group_records];
+    let large = write_test_part(&disk, 0, &layout, &[messages(&layout, 0, &lines)]);
+    let small = write_test_part(&disk, 1, &layout, &[messages(&layout, 1_000, &["two"])]);
+    let settings = PartSettings { shapes: ShapeLimits { count_max: 1, text_bytes_max: 100 }, ..SETTINGS };
+    let output =
+        merge_parts(&*disk, &dir(2), &layout, &[&small, &large], &HiddenSequences::default(), &settings, NEVER);
+    assert_eq!(output.unwrap().spliced, 3);
+}
+
+#[test]
 fn shapes_beyond_the_limit_are_none() {
     let disk = Arc::new(FaultyDisk::new(1));
     let layout = message_layout();

@@ -19,6 +19,36 @@ pub(super) struct NumberedColumn {
     pub(super) bytes: Vec<u8>,
 }
 
+impl NumberedColumn {
+    /// Sorts a dictionary of texts or doubles. Neighbours are then alike, so it compresses better.
+    pub(super) fn sort(&mut self, values: &Values<'_>) {
+        let mut entries = Vec::with_capacity(self.count);
+        if matches!(values.kind, Kind::Texts(_)) {
+            let mut rest = &self.bytes[..];
+            while let Some(length) = rest.first_chunk() {
+                let (entry, behind) = rest.split_at(LENGTH_BYTES + u32::from_le_bytes(*length) as usize);
+                entries.push((entry, entries.len()));
+                rest = behind;
+            }
+            entries.sort_unstable_by_key(|(entry, _)| &entry[LENGTH_BYTES..]);
+        } else {
+            entries.extend(self.bytes.chunks_exact(size_of::<f64>()).zip(0..));
+            entries.sort_unstable_by_key(|(entry, _)| entry.first_chunk().copied().map(u64::from_le_bytes));
+        }
+        assert_eq!(entries.len(), self.count, "only texts and doubles are sorted");
+        let mut bytes = Vec::with_capacity(self.bytes.len());
+        let mut renumbered = vec![0; self.count];
+        for ((entry, old), new) in entries.into_iter().zip(0..) {
+            bytes.extend(entry);
+            renumbered[old] = new;
+        }
+        self.bytes = bytes;
+        for number in &mut self.numbers {
+            *number = renumbered[*number as usize];
+        }
+    }
+}
+
 /// Numbers the values in order of appearance; `None` when the dictionary would exceed `bytes_max`, unless the column
 /// already has one.
 pub(super) fn numbered(values: &Values<'_>, bytes_max: usize) -> Result<Option<NumberedColumn>> {

@@ -16,6 +16,8 @@ use zstd::zstd_safe::CParameter;
 const CHUNKS_PER_TRIAL: u32 = 32;
 /// A smaller chunk has too little to gain from a trial.
 const TRIAL_BYTES_MIN: usize = 2 << 10;
+/// The chunks of shared columns are small, but they are many.
+const SHARED_TRIAL_BYTES_MIN: usize = 512;
 /// Longer texts are not tried: a trial holds up to three chunks, and a single page would be slow to pick records from.
 const TRIAL_TEXT_BYTES_MAX: usize = 1 << 20;
 /// Later forms of a list are slower, so they must save one byte in this many.
@@ -28,6 +30,8 @@ const GROWN_SHARE_MAX: usize = 4;
 pub(super) struct Form {
     pub(super) encoding: Encoding,
     pub(super) repeats: Repeats,
+    /// The dictionary is sorted, instead of in order of appearance.
+    pub(super) is_sorted: bool,
 }
 
 /// Which repeats zstd looks for.
@@ -56,8 +60,9 @@ impl Repeats {
     }
 }
 
-const PLAIN: Form = Form { encoding: Encoding::PLAIN, repeats: Repeats::Usual };
+const PLAIN: Form = Form { encoding: Encoding::PLAIN, repeats: Repeats::Usual, is_sorted: false };
 const DICTIONARY: Form = Form { encoding: Encoding::RLE_DICTIONARY, ..PLAIN };
+const SORTED: Form = Form { is_sorted: true, ..DICTIONARY };
 const DELTA: Form = Form { encoding: Encoding::DELTA_BINARY_PACKED, ..PLAIN };
 const SPLIT: Form = Form { encoding: Encoding::BYTE_STREAM_SPLIT, ..PLAIN };
 const PREFIXED: Form = Form { encoding: Encoding::DELTA_BYTE_ARRAY, ..PLAIN };
@@ -65,7 +70,9 @@ const PREFIXED: Form = Form { encoding: Encoding::DELTA_BYTE_ARRAY, ..PLAIN };
 const OF_NEAR_INTEGERS: &[Form] = &[DELTA, SPLIT];
 const OF_INTEGERS: &[Form] = &[DICTIONARY, DELTA, SPLIT];
 const OF_SHORT_INTEGERS: &[Form] = &[DICTIONARY, SPLIT];
-const OF_DOUBLES: &[Form] = &[Form { repeats: Repeats::Short, ..PLAIN }, DICTIONARY, SPLIT];
+const OF_DOUBLES: &[Form] =
+    &[Form { repeats: Repeats::Short, ..PLAIN }, Form { repeats: Repeats::Short, ..SORTED }, SPLIT];
+const OF_REPEATED_TEXTS: &[Form] = &[DICTIONARY, SORTED];
 const OF_IDS: &[Form] = &[PLAIN, DICTIONARY, Form { repeats: Repeats::Distant, ..PLAIN }];
 const OF_VARIED_TEXTS: &[Form] =
     &[Form { repeats: Repeats::Few, ..PREFIXED }, PREFIXED, Form { repeats: Repeats::Distant, ..PREFIXED }];
@@ -98,6 +105,9 @@ impl Form {
             Kind::Texts(texts) if *self == DICTIONARY && is_varied(values) => {
                 if texts.value_data().len() <= TRIAL_TEXT_BYTES_MAX { OF_VARIED_TEXTS } else { &[PREFIXED] }
             }
+            Kind::Texts(texts) if *self == DICTIONARY && texts.value_data().len() <= TRIAL_TEXT_BYTES_MAX => {
+                OF_REPEATED_TEXTS
+            }
             Kind::Numbers(Numbers::Bytes(_))
             | Kind::Flags(_)
             | Kind::Texts(_)
@@ -109,7 +119,11 @@ impl Form {
 
 /// The result of the last trial of a column.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Choice(Option<ChosenForm>);
+pub(crate) struct Choice {
+    chosen: Option<ChosenForm>,
+    /// Each row group has other fields in the column, so a trial says little about the next chunk.
+    is_shared: bool,
+}
 
 #[derive(Debug, Clone, Copy)]
 struct ChosenForm {
@@ -120,6 +134,9 @@ struct ChosenForm {
 }
 
 impl Choice {
+    /// For a shared column of shredded lines.
+    pub(crate) const SHARED: Choice = Choice { chosen: None, is_shared: true };
+
     /// Packs a chunk in the chosen form, or in all candidates when a trial is due. `pack` returns a chunk and its size.
     pub(super) fn pack<C>(
         &mut self,
@@ -128,14 +145,17 @@ impl Choice {
         mut pack: impl FnMut(Form) -> Result<(C, usize)>,
     ) -> Result<C> {
         let forms = usual.candidates(values);
-        let chosen = self.0.as_mut().filter(|chosen| forms.contains(&chosen.form));
+        // Numbers are quick to pack.
+        let is_always_tried = self.is_shared && matches!(values.kind, Kind::Numbers(_));
+        let trial_bytes_min = if is_always_tried { SHARED_TRIAL_BYTES_MIN } else { TRIAL_BYTES_MIN };
+        let chosen = self.chosen.as_mut().filter(|chosen| !is_always_tried && forms.contains(&chosen.form));
         let first = chosen.as_ref().map_or(forms[0], |chosen| chosen.form);
         let (chunk, bytes) = pack(first)?;
         let still_holds = chosen.is_some_and(|chosen| {
             chosen.chunks_left = chosen.chunks_left.saturating_sub(1);
             chosen.chunks_left > 0 && bytes <= chosen.bytes + chosen.bytes / GROWN_SHARE_MAX
         });
-        if still_holds || bytes < TRIAL_BYTES_MIN || forms.len() == 1 {
+        if still_holds || bytes < trial_bytes_min || forms.len() == 1 {
             return Ok(chunk);
         }
         let mut known = Some((chunk, bytes));
@@ -147,7 +167,7 @@ impl Choice {
             }
         }
         let (chunk, chosen) = best.expect("every type has a form");
-        self.0 = Some(chosen);
+        self.chosen = Some(chosen);
         Ok(chunk)
     }
 }

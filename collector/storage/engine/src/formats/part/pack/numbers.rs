@@ -17,6 +17,8 @@ const MINI: usize = BLOCK / MINIS;
 const LONG_BLOCK: usize = 8 * BLOCK;
 /// Fewer differences are not aligned: zstd's table of codes would cost more than it saves.
 const ALIGNED_MIN: usize = 512;
+/// Levels are written as runs where a run of values comes at most once in this many records.
+const RECORDS_PER_RUN_MIN: usize = 128;
 
 /// A number in groups of seven bits, lowest first.
 pub(crate) fn put_varint(out: &mut Vec<u8>, mut number: u64) {
@@ -110,6 +112,15 @@ pub(super) fn put_levels(out: &mut Vec<u8>, nulls: Option<&NullBuffer>, rows: Ra
             put_varint(out, (rows.len() as u64) << 1);
             out.push(1);
         }
+        Some(nulls) if has_long_runs(nulls, rows.clone()) => {
+            let mut passed = 0;
+            for (first, end) in nulls.inner().slice(rows.start, rows.len()).set_slices() {
+                put_level_run(out, 0, first - passed);
+                put_level_run(out, 1, end - first);
+                passed = end;
+            }
+            put_level_run(out, 0, rows.len() - passed);
+        }
         Some(nulls) => {
             put_varint(out, (rows.len().div_ceil(GROUP) as u64) << 1 | 1);
             let levels = nulls.inner().slice(rows.start, rows.len()).sliced();
@@ -118,6 +129,17 @@ pub(super) fn put_levels(out: &mut Vec<u8>, nulls: Option<&NullBuffer>, rows: Ra
     }
     let length = u32::try_from(out.len() - start - 4).expect("a page has few records");
     out[start..start + 4].copy_from_slice(&length.to_le_bytes());
+}
+
+fn has_long_runs(nulls: &NullBuffer, rows: Range<usize>) -> bool {
+    nulls.inner().slice(rows.start, rows.len()).set_slices().nth(rows.len() / RECORDS_PER_RUN_MIN).is_none()
+}
+
+fn put_level_run(out: &mut Vec<u8>, level: u8, length: usize) {
+    if length > 0 {
+        put_varint(out, (length as u64) << 1);
+        out.push(level);
+    }
 }
 
 /// Numbers by their differences.

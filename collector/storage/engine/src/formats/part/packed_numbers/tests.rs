@@ -1,4 +1,5 @@
 use super::*;
+use crate::formats::part::pack::numbers::{put_deltas, put_hybrid, put_narrow_deltas};
 use proptest::prelude::*;
 
 /// Eight numbers side by side, bit by bit.
@@ -41,12 +42,50 @@ proptest! {
     }
 
     #[test]
+    fn picked_positions_are_those_that_were_written(
+        runs in prop::collection::vec((any::<u32>(), 1usize..20), 1..40), width in 0u8..31, wanted: u64,
+    ) {
+        let numbers: Vec<u32> = runs.iter().flat_map(|(number, length)| vec![number % (1 << width); *length]).collect();
+        let mut page = vec![width];
+        put_hybrid(&mut page, width, &numbers);
+        let indexes: Vec<usize> = (0..numbers.len()).filter(|index| wanted >> (index / 3 % 64) & 1 == 1).collect();
+        let expected = indexes.iter().map(|index| numbers[*index].cast_signed()).collect();
+        prop_assert_eq!(pick_positions(&page, &indexes), Ok(expected));
+    }
+
+    #[test]
+    fn any_ranges_of_differences_are_decoded_in_any_order(
+        numbers in prop::collection::vec(any::<u64>(), 1..600),
+        shift in 0u32..=64,
+        has_long_blocks: bool,
+        ranges in prop::collection::vec((any::<prop::sample::Index>(), 0usize..70), 1..8),
+    ) {
+        let numbers: Vec<u64> = numbers.iter().map(|number| number.unbounded_shr(shift)).collect();
+        let mut page = Vec::new();
+        if has_long_blocks {
+            put_narrow_deltas(&mut page, &numbers);
+        } else {
+            put_deltas(&mut page, numbers.iter().copied());
+        }
+        let mut reader = DeltaReader::new(&page, numbers.len()).unwrap();
+        for (start, length) in ranges {
+            let start = start.index(numbers.len() + 1);
+            let range = start..numbers.len().min(start + length);
+            reader.decode(&page, range.clone()).unwrap();
+            prop_assert_eq!(reader.get(range.clone()), &numbers[range]);
+        }
+    }
+
+    #[test]
     fn any_bytes_are_survived(bytes in prop::collection::vec(any::<u8>(), 0..120), count in 0usize..300) {
         if let Ok((levels, _)) = read_levels(&bytes, count) {
             prop_assert_eq!(levels.len(), count);
         }
         if let Ok(positions) = read_positions(&bytes, count) {
             prop_assert_eq!(positions.len(), count);
+        }
+        if let Ok(picked) = pick_positions(&bytes, &[count / 2, count + 1]) {
+            prop_assert_eq!(picked.len(), 2);
         }
         if let Ok(numbers) = read_deltas(&bytes, count) {
             prop_assert_eq!(numbers.len(), count);

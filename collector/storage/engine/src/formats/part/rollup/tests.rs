@@ -85,7 +85,7 @@ fn line(batch: &Batch, row: usize, typed: Option<usize>) -> String {
 /// Holds all rollups of a part against its records, and says how many pieces are counted.
 fn check(part: &Part) -> usize {
     let groups = part.groups().unwrap();
-    let typed = part.typed_keys().unwrap();
+    let typed = part.read_typed_keys().unwrap();
     let mut counted = 0;
     for number in std::iter::once(None).chain((0..typed.len()).map(Some)) {
         let rollup = part.rollup(number).unwrap();

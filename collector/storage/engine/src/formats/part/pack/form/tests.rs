@@ -85,7 +85,7 @@ fn check(column: impl Array + 'static, encoding: Encoding, bytes_max: f64) {
     let chunk = pack(&column, 4_096, &mut choice);
     assert_read_back(&chunk, &column);
     let bytes = chunk.bytes.file_bytes as f64 / RECORDS as f64;
-    assert_eq!(choice.0.unwrap().form.encoding, encoding);
+    assert_eq!(choice.chosen.unwrap().form.encoding, encoding);
     assert!(bytes <= bytes_max, "{bytes} bytes a record");
     assert_eq!(pack(&column, 4_096, &mut choice).bytes.ranges, chunk.bytes.ranges, "the next chunk is alike");
 }
@@ -168,7 +168,11 @@ fn extreme_columns() -> [(ArrayRef, &'static [Form]); 5] {
 fn each_form_returns_extreme_values_and_survives_each_flipped_bit() {
     for (column, forms) in extreme_columns() {
         for &form in forms {
-            let chunk = pack(&column, 4, &mut Choice(Some(ChosenForm { form, bytes: 0, chunks_left: 0 })));
+            let chunk = pack(
+                &column,
+                4,
+                &mut Choice { chosen: Some(ChosenForm { form, bytes: 0, chunks_left: 0 }), is_shared: false },
+            );
             assert!(chunk.metadata.encodings().any(|encoding| encoding == form.encoding), "{form:?}");
             assert_read_back(&chunk, &column);
             let whole = &chunk.bytes.ranges[0].1;
