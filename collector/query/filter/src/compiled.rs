@@ -88,7 +88,7 @@ impl CompiledFilter {
         self.time_range
     }
 
-    /// False when no record of a row group matches, as far as its index can tell.
+    /// False when no record of a row group matches, as far as its index and its dictionary of event names can tell.
     pub fn may_match(&self, group: &StoredGroup, guard: &QueryGuard) -> bool {
         // An inventory is far smaller than the words of a row group.
         inventory::may_match(&self.root, group, guard) && self.root.may_match(group, guard)

@@ -5,6 +5,7 @@
 //!
 //! When the cache is full, unreachable entries are evicted first: those of deleted parts, and duplicates that two
 //! threads read at once. Next are the entries that were not used since the last eviction pass, oldest first.
+//! Maintenance also evicts the unreachable ones earlier, with [`IndexCache::sweep`].
 //!
 //! *Bulky* values, such as word sets, have a queue of their own, and are evicted first. One search of a month reads
 //! gigabytes of them, and would otherwise evict the small values that every query needs.

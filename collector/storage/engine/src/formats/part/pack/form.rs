@@ -3,6 +3,7 @@
 //! No rule tells which encoding makes a column smallest: prices compress well as plain doubles and measurements when split
 //! by byte; ids may repeat far apart, or never. So a chunk is now and then packed in each form that suits its type, and the
 //! next chunks of its column take the smallest. Parquet names the encoding in each page, so row groups may differ.
+//! The numbers of a shared column belong to other fields in each row group, so each of their chunks gets a trial.
 //!
 //! Start at [`Choice::pack`].
 
