@@ -37,6 +37,15 @@ groups:
         for: 5m
         labels: { severity: page }
         annotations: { summary: "queue-bridge {{ $labels.instance }} cannot reach its broker; check its log" }
+      - alert: OutriggerQueueMessagesLost
+        expr: time() - outrigger_queue_last_loss_timestamp_seconds < 3600
+        labels: { severity: page }
+        annotations: { summary: "the broker removed unprocessed messages of {{ $labels.source }}: {{ $labels.reason }}" }
+      - alert: OutriggerQueueMessagesUnrouted
+        expr: max by (job, tenant, topic) (outrigger_queue_unrouted_messages) > 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations: { summary: "messages of {{ $labels.topic }} match no binding ({{ $value }}); check their routing keys" }
       - alert: OutriggerSpooledMessagesRefused
         expr: outrigger_queue_spool_refused_messages > 0
         labels: { severity: ticket }

@@ -57,6 +57,7 @@ queue:
     url: ""
     # For a URL with a password: a secret that you create, with the key QUEUE_BACKEND_URL.
     existingSecret: ""
+  # On a broker that other installations use too, set config.queue.backend.installation to a name of your own.
   # The default is 2 with a broker. Without one, or with config.queue.backend.spool, there is exactly one replica.
   replicas: null
   resources:

@@ -4,7 +4,7 @@ use crate::backends::Backends;
 use crate::metrics::Metric;
 use crate::waiters::Waiters;
 use basics::{Clock, Timestamp};
-use queue_backend::Capability;
+use queue_backend::{BackendKind, Capability};
 use queue_engine::{SubscriptionView, TopicView};
 use service::Registry;
 use service::metrics::Samples;
@@ -19,9 +19,18 @@ pub(crate) fn show(registry: &Registry, backends: Backends, waiters: Arc<Waiters
             if backends.serving.kind().supports(Capability::TopicSettings) {
                 samples.count(&Metric::StoredBytes.def(), &[topic.tenant.as_str(), topic.name.as_str()], topic.bytes);
             }
+            if backends.serving.kind() == BackendKind::RabbitMq {
+                let labels = [topic.tenant.as_str(), topic.name.as_str()];
+                samples.count(&Metric::UnroutedMessages.def(), &labels, topic.messages);
+            }
             for subscription in &topic.subscriptions {
                 show_subscription(samples, &topic, subscription, now);
             }
+        }
+        for ((source, reason), loss) in backends.broker.iter().flat_map(|broker| broker.losses().totals()) {
+            let labels = [source.as_str(), reason.name()];
+            samples.count(&Metric::LostMessages.def(), &labels, loss.count);
+            samples.count(&Metric::LastLoss.def(), &labels, loss.noticed_at.since(Timestamp(0)).as_secs());
         }
         let mut show = |metric: Metric, value| samples.count(&metric.def(), &[], value);
         show(Metric::WaitingPulls, waiters.count() as u64);

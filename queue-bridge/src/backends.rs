@@ -1,12 +1,11 @@
 //! Opens and stops the backend that the configuration names.
 
-use crate::config::{BrokerAddress, QueueBridgeConfig};
+use crate::config::QueueBridgeConfig;
 use crate::error::QueueBridgeError;
 use crate::replica_listener::ReplicaListener;
 use queue_backend::QueueBackend;
-use queue_broker::{Broker, BrokerBackend, BrokerSettings, Spool};
+use queue_broker::{BrokerBackend, BrokerSettings, Spool};
 use queue_embedded::EmbeddedQueue;
-use queue_rabbitmq::RabbitMq;
 use service::ProcessContext;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -43,12 +42,9 @@ impl Backends {
             ));
         };
         let listener = ReplicaListener::bind(&config.backend, http.ip(), &address.nodes())?;
-        let client: Arc<dyn Broker> = match address {
-            BrokerAddress::RabbitMq(endpoints) => Arc::new(RabbitMq::new(endpoints)),
-            BrokerAddress::Kafka(settings) => {
-                settings.connect().map_err(|error| QueueBridgeError::Backend(error.to_string()))?
-            }
-        };
+        let shared = config.backend.context(context.clock.clone()).map_err(QueueBridgeError::Backend)?;
+        let unnamed_user = config.backend.installation.is_none().then(|| address.user().to_owned());
+        let client = address.connect(shared.clone()).map_err(QueueBridgeError::Backend)?;
         let embedded = config.backend.spool.then(open_embedded).transpose()?;
         if embedded.is_none() && dir.join("wal").is_dir() {
             tracing::warn!(
@@ -59,6 +55,8 @@ impl Backends {
             address: listener.address().clone(),
             prefetch: config.backend.prefetch,
             is_needed: embedded.is_none(),
+            shared,
+            unnamed_user,
         };
         let broker = BrokerBackend::start(client, settings, context);
         let spool = embedded.clone().map(|embedded| Spool::start(embedded, broker.clone(), context));

@@ -31,6 +31,7 @@ mod pull;
 mod push;
 mod replica_listener;
 mod replicas;
+pub mod requirements;
 mod responses;
 mod routes;
 mod settle;

@@ -106,6 +106,21 @@ service::define_metrics! {
             "Delayed messages and retries that wait at the broker. Sum it over the replicas.",
             &[],
         ),
+        LostMessages = counter(
+            "outrigger_queue_lost_messages_total",
+            "Unprocessed messages that the broker is known to have removed, by reason: retention, compaction or deleted.",
+            &["source", "reason"],
+        ),
+        LastLoss = gauge(
+            "outrigger_queue_last_loss_timestamp_seconds",
+            "When this replica last noticed such a loss, even one of an unknown number of messages.",
+            &["source", "reason"],
+        ),
+        UnroutedMessages = gauge(
+            "outrigger_queue_unrouted_messages",
+            "Messages that matched no binding at RabbitMQ, and wait for a subscription. All replicas show the same.",
+            TOPIC,
+        ),
         SpooledMessages = gauge(
             "outrigger_queue_spooled_messages",
             "Messages in the spool that the broker does not have yet.",

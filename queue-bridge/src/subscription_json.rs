@@ -5,7 +5,7 @@ use crate::body::named;
 use crate::webhook::Webhook;
 use basics::{Timestamp, unsigned_millis};
 use queue_backend::{BackendKind, Capability};
-use queue_engine::{Filter, SubscriptionSettings, SubscriptionView, TopicPosition};
+use queue_engine::{Filter, KeyOrdering, SubscriptionSettings, SubscriptionView, TopicPosition};
 use schemars::{JsonSchema, Schema};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -56,6 +56,35 @@ struct SettingsBody {
     /// The webhook to push messages to. If absent, consumers pull.
     #[serde(skip_serializing_if = "Option::is_none", default, deserialize_with = "ignored")]
     push: Option<Webhook>,
+    /// How messages with one ordering key are leased; absent for `single`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ordering: Option<OrderingName>,
+    /// How many messages may be leased at once; absent for `queue.backend.prefetch`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    max_in_flight: Option<u16>,
+    /// The memory for fetched messages; absent for 64 MiB.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    max_in_flight_bytes: Option<u64>,
+    /// The Kafka consumer group, if the subscription has named one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    group: Option<String>,
+    /// The RabbitMQ queue, if the subscription has named one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    queue: Option<String>,
+    /// The keys with which the RabbitMQ queue is bound, if the subscription has named some.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    binding_keys: Option<Vec<String>>,
+}
+
+/// How messages with one ordering key are leased. `single`: one at a time. `runs`: several in one pull, in order. `none`: as
+/// if they had no key.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+#[schemars(rename = "Ordering")]
+enum OrderingName {
+    Single,
+    Runs,
+    None,
 }
 
 /// Skips a field whose type refuses unknown keys, so that the command line can read the response of a newer server.
@@ -79,12 +108,23 @@ pub(crate) struct ChangesBody {
     /// The maximum retry delay; initially 10 minutes.
     backoff_max_ms: Option<u64>,
     /// How long dead letters are kept before they are dropped and counted; initially 30 days.
-    pub(crate) dead_letter_retention_ms: Option<u64>,
+    dead_letter_retention_ms: Option<u64>,
     /// The size above which the oldest dead letters are dropped and counted; initially 1 GiB.
-    pub(crate) dead_letter_max_bytes: Option<u64>,
+    dead_letter_max_bytes: Option<u64>,
     #[schemars(with = "Option<Webhook>")]
     #[serde(deserialize_with = "named")]
     pub(crate) push: Option<Option<Webhook>>,
+    ordering: Option<OrderingName>,
+    /// With a broker: how many messages may be leased at once, up to 20,000; initially `queue.backend.prefetch`.
+    max_in_flight: Option<u16>,
+    /// With a broker: the memory for fetched messages, up to an eighth of the memory budget; initially 64 MiB.
+    max_in_flight_bytes: Option<u64>,
+    /// With Kafka: the consumer group of a new subscription. An existing group continues at its offsets.
+    group: Option<String>,
+    /// With RabbitMQ: the queue of a new subscription. An existing queue keeps its messages and bindings.
+    queue: Option<String>,
+    /// With RabbitMQ: the keys with which the queue is bound. Without any, a queue that Outrigger declares is bound with `#`.
+    binding_keys: Option<Vec<String>>,
     /// Where a new subscription starts: `earliest` (the default), `latest`, a sequence, or an RFC 3339 time.
     pub(crate) start: Option<PositionBody>,
 }
@@ -125,6 +165,7 @@ pub(crate) enum PositionBody {
 impl SettingsBody {
     fn new(settings: &SubscriptionSettings, backend: BackendKind) -> SettingsBody {
         let has_limits = backend.supports(Capability::DeadLetterLimits);
+        let consumer = &settings.consumer;
         SettingsBody {
             filter: settings.filter.as_ref().map(FilterBody::from),
             max_attempts: settings.attempts_max,
@@ -134,11 +175,38 @@ impl SettingsBody {
             dead_letter_retention_ms: has_limits.then(|| unsigned_millis(settings.dead_kept_for)),
             dead_letter_max_bytes: has_limits.then_some(settings.dead_bytes_max),
             push: Webhook::from_note(&settings.note).map(Webhook::shown),
+            ordering: match consumer.ordering {
+                KeyOrdering::Single => None,
+                KeyOrdering::Runs => Some(OrderingName::Runs),
+                KeyOrdering::Ignored => Some(OrderingName::None),
+            },
+            max_in_flight: consumer.in_flight_max,
+            max_in_flight_bytes: consumer.in_flight_bytes_max,
+            group: if backend.supports(Capability::NamedGroups) { consumer.source.clone() } else { None },
+            queue: if backend.supports(Capability::NamedQueues) { consumer.source.clone() } else { None },
+            binding_keys: (!consumer.binding_keys.is_empty()).then(|| consumer.binding_keys.clone()),
         }
     }
 }
 
 impl ChangesBody {
+    /// Fails if the backend does not have one of the given settings.
+    pub(crate) fn check_support(&self, backend: BackendKind) -> Result<(), ApiError> {
+        let changes_ordering = matches!(self.ordering, Some(OrderingName::Runs | OrderingName::None));
+        let limits_flow = self.max_in_flight.is_some() || self.max_in_flight_bytes.is_some();
+        for (capability, is_used) in [
+            (Capability::DeadLetterLimits, self.dead_letter_retention_ms.or(self.dead_letter_max_bytes).is_some()),
+            (Capability::FlowSettings, changes_ordering || limits_flow),
+            (Capability::NamedGroups, self.group.is_some()),
+            (Capability::NamedQueues, self.queue.is_some() || self.binding_keys.is_some()),
+        ] {
+            if is_used && !backend.supports(capability) {
+                return Err(backend.unsupported(capability).into());
+            }
+        }
+        Ok(())
+    }
+
     pub(crate) fn apply(self, settings: &mut SubscriptionSettings) {
         if let Some(filter) = self.filter {
             settings.filter = filter.map(FilterBody::read);
@@ -149,6 +217,21 @@ impl ChangesBody {
         settings.backoff_max = millis_or(self.backoff_max_ms, settings.backoff_max);
         settings.dead_kept_for = millis_or(self.dead_letter_retention_ms, settings.dead_kept_for);
         settings.dead_bytes_max = self.dead_letter_max_bytes.unwrap_or(settings.dead_bytes_max);
+        let consumer = &mut settings.consumer;
+        consumer.ordering = match self.ordering {
+            Some(OrderingName::Single) => KeyOrdering::Single,
+            Some(OrderingName::Runs) => KeyOrdering::Runs,
+            Some(OrderingName::None) => KeyOrdering::Ignored,
+            None => consumer.ordering,
+        };
+        consumer.in_flight_max = self.max_in_flight.or(consumer.in_flight_max);
+        consumer.in_flight_bytes_max = self.max_in_flight_bytes.or(consumer.in_flight_bytes_max);
+        if let Some(source) = self.group.or(self.queue) {
+            consumer.source = Some(source);
+        }
+        if let Some(keys) = self.binding_keys {
+            consumer.binding_keys = keys;
+        }
         if let Some(push) = self.push {
             let before = Webhook::from_note(&settings.note);
             settings.note = push.map(|webhook| webhook.in_place_of(before).to_note()).unwrap_or_default();

@@ -11,7 +11,6 @@ use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, Request, State};
 use basics::ErrorClass;
 use http::{Method, StatusCode};
-use queue_backend::Capability;
 use queue_engine::TopicPosition;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -65,11 +64,7 @@ async fn set(
         webhook.check(state.allows_private_webhooks)?;
     }
     let start = changes.start.take().map_or(Ok(TopicPosition::Earliest), PositionBody::read)?;
-    let backend = state.backend.kind();
-    let has_limits = changes.dead_letter_retention_ms.or(changes.dead_letter_max_bytes).is_some();
-    if has_limits && !backend.supports(Capability::DeadLetterLimits) {
-        return Err(backend.unsupported(Capability::DeadLetterLimits).into());
-    }
+    changes.check_support(state.backend.kind())?;
     state.backend.change_subscription(target.subscription(), Box::new(|of| changes.apply(of)), start).await?;
     show(State(state), target).await
 }
@@ -80,6 +75,8 @@ async fn set(
 pub(crate) struct DeleteParams {
     /// `delete` confirms that its dead letters are deleted too.
     dead_letters: Option<DeadLettersToo>,
+    /// With a broker: keep its queue or group, and its dead letters, at the broker.
+    forget: bool,
 }
 
 #[derive(Debug, Clone, Copy, Deserialize, JsonSchema)]
@@ -95,6 +92,10 @@ async fn delete(
     params: Result<Query<DeleteParams>, QueryRejection>,
 ) -> Result<StatusCode, ApiError> {
     let Query(params) = params.map_err(|error| ApiError::invalid(error.body_text()))?;
+    if params.forget {
+        state.backend.forget_subscription(target.subscription()).await?;
+        return Ok(StatusCode::NO_CONTENT);
+    }
     let dead = state.backend.subscription(target.subscription()).await?.dead;
     if dead > 0 && params.dead_letters.is_none() {
         return Err(ApiError::new(

@@ -148,6 +148,7 @@ pub(crate) fn declare(routes: &mut Routes) {
 
     let operation = on_topic(Method::DELETE, "", "Delete a topic with its messages and subscriptions")
         .named("topics", "delete_topic")
+        .query::<DeleteParams>()
         .empty(204, "Deleted.");
     routes.add(operation.errors(WRITE_ERRORS), delete);
 
@@ -200,9 +201,26 @@ async fn set(State(state): State<ApiState>, target: Target, request: Request) ->
     show(State(state), target).await
 }
 
+/// What deleting a topic does at the broker.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+struct DeleteParams {
+    /// With a broker: delete only the subscriptions, and keep the exchange or Kafka topic for its other users.
+    forget: bool,
+}
+
 /// `DELETE …/topics/{topic}`.
-async fn delete(State(state): State<ApiState>, target: Target) -> Result<StatusCode, ApiError> {
-    state.backend.delete_topic(&target.tenant, &target.topic).await?;
+async fn delete(
+    State(state): State<ApiState>,
+    target: Target,
+    params: Result<Query<DeleteParams>, QueryRejection>,
+) -> Result<StatusCode, ApiError> {
+    let Query(params) = params.map_err(|error| ApiError::invalid(error.body_text()))?;
+    if params.forget {
+        state.backend.forget_topic(&target.tenant, &target.topic).await?;
+    } else {
+        state.backend.delete_topic(&target.tenant, &target.topic).await?;
+    }
     Ok(StatusCode::NO_CONTENT)
 }
 

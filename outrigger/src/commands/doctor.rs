@@ -4,6 +4,7 @@
 //! Nothing is changed, except that a small file is written beside the data and removed again.
 
 mod alerts;
+pub(crate) mod broker;
 mod machine;
 mod retention;
 mod scrape;
@@ -64,6 +65,9 @@ pub(crate) async fn run(args: DoctorArgs) -> Result<(), Failure> {
     let loaded = config::load(&args.config)?;
     let mut worst = section("machine", &machine::check(&loaded.config))?;
     worst |= section("addresses", &machine::addresses(&loaded.config))?;
+    if let Ok(Some(requirements)) = queue_bridge::requirements::Requirements::new(&loaded.config.queue) {
+        worst |= broker::report(requirements, None).await?;
+    }
     let sign_in = sign_in::check(&loaded.config).await;
     if !sign_in.is_empty() {
         worst |= section("sign-in", &sign_in)?;

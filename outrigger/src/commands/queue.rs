@@ -1,9 +1,10 @@
-//! `outrigger queue`: topics, publish, pull, tail, peek, consumers, purge, dead, redrive.
+//! `outrigger queue`: topics, publish, pull, tail, peek, consumers, purge, dead, redrive, requirements.
 //!
-//! An ordinary client of the queue-bridge's HTTP API. All text from publishers is escaped before it is printed, or
+//! All but the last are ordinary clients of the queue-bridge's HTTP API. All text from publishers is escaped before it is printed, or
 //! printed as JSON.
 
 mod client;
+mod requirements;
 mod view;
 
 use crate::client::api::{decode, encoded};
@@ -51,6 +52,8 @@ pub(crate) enum QueueCommand {
     Dead(DeadArgs),
     /// Return dead letters to their subscription for redelivery
     Redrive(RedriveArgs),
+    /// Print the topics, queues and permissions that the queue-bridge needs at its broker, or verify them
+    Requirements(requirements::RequirementsArgs),
 }
 
 /// The address of the queue-bridge, and the credentials for it.
@@ -240,6 +243,7 @@ pub(crate) async fn run(command: QueueCommand) -> Result<(), Failure> {
         QueueCommand::Purge(args) => purge(args).await,
         QueueCommand::Dead(args) => dead(args).await,
         QueueCommand::Redrive(args) => redrive(args).await,
+        QueueCommand::Requirements(args) => requirements::run(args).await,
     }
 }
 

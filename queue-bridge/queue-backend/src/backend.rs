@@ -1,6 +1,6 @@
 //! The trait that every backend implements.
 
-use crate::capabilities::BackendKind;
+use crate::capabilities::{BackendKind, Capability};
 use crate::error::BackendError;
 use async_trait::async_trait;
 use basics::{MemoryBudget, TenantName};
@@ -114,6 +114,11 @@ pub trait QueueBackend: Send + Sync {
     /// Deletes a topic with its messages and subscriptions.
     async fn delete_topic(&self, tenant: &TenantName, topic: &Name) -> Result<(), BackendError>;
 
+    /// Deletes a topic's subscriptions and stops listing it. The broker keeps the topic for its other users.
+    async fn forget_topic(&self, _tenant: &TenantName, _topic: &Name) -> Result<(), BackendError> {
+        Err(self.kind().unsupported(Capability::Forgetting))
+    }
+
     /// Reads a topic from the sequence `from` on, without consuming it.
     async fn browse(&self, tenant: &TenantName, topic: &Name, from: u64, limit: PageSize)
     -> Result<Page, BackendError>;
@@ -121,7 +126,7 @@ pub trait QueueBackend: Send + Sync {
     /// One subscription.
     async fn subscription(&self, subscription: SubscriptionRef<'_>) -> Result<SubscriptionView, BackendError>;
 
-    /// The oldest unsettled messages of a subscription, as far as [`Capability::Peeking`](crate::Capability::Peeking) goes. None is
+    /// The oldest unsettled messages of a subscription, as far as [`Capability::Peeking`] goes. None is
     /// leased.
     async fn peek(
         &self,
@@ -142,6 +147,11 @@ pub trait QueueBackend: Send + Sync {
 
     /// Deletes a subscription with its dead letters.
     async fn delete_subscription(&self, subscription: SubscriptionRef<'_>) -> Result<(), BackendError>;
+
+    /// Stops serving a subscription. The broker keeps its queue or group, and its dead letters.
+    async fn forget_subscription(&self, _subscription: SubscriptionRef<'_>) -> Result<(), BackendError> {
+        Err(self.kind().unsupported(Capability::Forgetting))
+    }
 
     /// Moves a subscription, which ends its leases. Dead letters stay.
     async fn seek(&self, subscription: SubscriptionRef<'_>, to: TopicPosition) -> Result<(), BackendError>;

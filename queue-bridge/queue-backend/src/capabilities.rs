@@ -41,6 +41,14 @@ pub enum Capability {
     TopicSettings,
     /// `dead_letter_retention_ms` and `dead_letter_max_bytes`.
     DeadLetterLimits,
+    /// `ordering`, `max_in_flight` and `max_in_flight_bytes`.
+    FlowSettings,
+    /// `group`.
+    NamedGroups,
+    /// `queue` and `binding_keys`.
+    NamedQueues,
+    /// A topic or subscription is removed from the API, and stays at the broker.
+    Forgetting,
 }
 
 /// Whether a backend has a capability.
@@ -62,7 +70,7 @@ impl Support {
 
 impl Capability {
     /// All, in the order of the table.
-    pub const ALL: [Capability; 11] = [
+    pub const ALL: [Capability; 15] = [
         Capability::Replicas,
         Capability::NativeClients,
         Capability::IdempotencyKeys,
@@ -74,6 +82,10 @@ impl Capability {
         Capability::Purging,
         Capability::TopicSettings,
         Capability::DeadLetterLimits,
+        Capability::FlowSettings,
+        Capability::NamedGroups,
+        Capability::NamedQueues,
+        Capability::Forgetting,
     ];
 
     /// Its name in the table and in errors.
@@ -90,6 +102,10 @@ impl Capability {
             Capability::Purging => "purging",
             Capability::TopicSettings => "topic settings",
             Capability::DeadLetterLimits => "dead letter limits",
+            Capability::FlowSettings => "`ordering` and limits on messages in flight",
+            Capability::NamedGroups => "`group`",
+            Capability::NamedQueues => "`queue` and `binding_keys`",
+            Capability::Forgetting => "deleting with `forget`",
         }
     }
 }
@@ -117,7 +133,11 @@ impl BackendKind {
         use {BackendKind::*, Capability::*};
         match (self, capability) {
             (Embedded, Replicas) => No("use a broker"),
-            (Embedded, NativeClients) => No("use a broker"),
+            (Embedded, NativeClients | FlowSettings | NamedGroups | NamedQueues) => No("use a broker"),
+            (Embedded, Forgetting) => No("omit the parameter"),
+            (RabbitMq | Kafka, FlowSettings | Forgetting) | (Kafka, NamedGroups) | (RabbitMq, NamedQueues) => Yes(""),
+            (RabbitMq, NamedGroups) => No("use `queue`"),
+            (Kafka, NamedQueues) => No("use `group` and `filter`"),
             (Embedded, _) | (RabbitMq | Kafka, Replicas | NativeClients) | (Kafka, Seeking) => Yes(""),
             (RabbitMq | Kafka, IdempotencyKeys) => No("omit the key, and let consumers skip ids that they have seen"),
             (RabbitMq, EarlierMessages) => {
@@ -134,7 +154,8 @@ impl BackendKind {
             (Kafka, Purging) => Yes("delayed messages and retries still arrive when they are due"),
             (RabbitMq, TopicSettings) => No("set a policy on the queues"),
             (Kafka, TopicSettings) => No("set `retention.ms` and `retention.bytes` at the broker"),
-            (RabbitMq | Kafka, DeadLetterLimits) => No("dead letters stay until you redrive or delete them"),
+            (RabbitMq, DeadLetterLimits) => No("dead letters stay for 30 days, or for the `max-age` of a policy"),
+            (Kafka, DeadLetterLimits) => No("dead letters stay until you redrive or delete them"),
         }
     }
 }

@@ -25,6 +25,9 @@ pub enum BackendError {
         /// What was requested.
         capability: Capability,
     },
+    /// A topic or subscription is missing and may not be created on first use.
+    #[error("{0}; check the name, or create it with PUT, since queue.backend.auto_create is off")]
+    NotCreated(QueueError),
     /// The broker cannot be reached, or refuses for now. Nothing has changed.
     #[error("{} is unavailable: {reason}", backend.name())]
     Unavailable {
@@ -71,6 +74,7 @@ impl BackendError {
             BackendError::Memory(error) => error.class(),
             BackendError::Unsupported { .. } => ErrorClass::Invalid,
             BackendError::TooLarge { .. } => ErrorClass::TooLarge,
+            BackendError::NotCreated(_) => ErrorClass::NotFound,
             BackendError::NotOwner => ErrorClass::Overloaded,
             BackendError::Unavailable { .. }
             | BackendError::Unconfirmed { .. }
@@ -91,8 +95,17 @@ impl BackendError {
             BackendError::Unavailable { .. } => "broker_unavailable",
             BackendError::Unconfirmed { .. } | BackendError::WriteLate => "outcome_unknown",
             BackendError::LeaseLate => "disk_failed",
+            BackendError::NotCreated(missing) => missing.code(),
             BackendError::NotOwner => "owner_changed",
             BackendError::Internal => "internal",
+        }
+    }
+
+    /// Its text without the name of the broker.
+    pub fn reason(&self) -> String {
+        match self {
+            BackendError::Unavailable { reason, .. } | BackendError::Unconfirmed { reason, .. } => reason.clone(),
+            other => other.to_string(),
         }
     }
 

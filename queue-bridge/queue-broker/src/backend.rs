@@ -3,18 +3,24 @@
 mod counts;
 mod dead_letters;
 mod definitions;
+mod evictions;
+mod handover;
 mod logs;
 mod publishing;
 mod sessions;
 
-use crate::broker::Broker;
+pub use logs::read_workload;
+
+use crate::broker::{Broker, BrokerContext};
 use crate::catalogue::Catalogue;
 use crate::limits::PULL_WAIT_MIN;
+use crate::losses::Losses;
 use crate::names;
 use crate::replicas::Replicas;
 use crate::session::SessionContext;
 use async_trait::async_trait;
 use basics::{MemoryBudget, TenantName};
+use definitions::Removal;
 use parking_lot::{Mutex, RwLock};
 use queue_backend::{
     BackendError, BackendKind, Capability, Owner, PullOutcome, QueueBackend, ReplicaAddress, SubscriptionChange,
@@ -31,7 +37,7 @@ use std::time::Duration;
 use tokio::sync::{Notify, oneshot, watch};
 
 /// The settings of one replica.
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct BrokerSettings {
     /// The address at which the other replicas reach it.
     pub address: ReplicaAddress,
@@ -39,6 +45,10 @@ pub struct BrokerSettings {
     pub prefetch: u16,
     /// Whether the readiness of the process depends on the broker.
     pub is_needed: bool,
+    /// What it shares with the broker's client.
+    pub shared: BrokerContext,
+    /// Its user at the broker, if the installation has no name. It then refuses a catalogue that another user has made.
+    pub unnamed_user: Option<String>,
 }
 
 /// One replica of a queue-bridge whose messages a broker holds. [`QueueBackend::stop`] ends its tasks.
@@ -46,6 +56,8 @@ pub struct BrokerBackend {
     this: Weak<BrokerBackend>,
     broker: Arc<dyn Broker>,
     address: ReplicaAddress,
+    shared: BrokerContext,
+    unnamed_user: Option<String>,
     context: SessionContext,
     health: Option<Health>,
     catalogue: RwLock<Catalogue>,
@@ -58,10 +70,13 @@ pub struct BrokerBackend {
     /// Wakes the tasks that wait for other replicas.
     heard: Notify,
     sessions: Mutex<HashMap<String, sessions::Claim>>,
+    suspended: Mutex<HashMap<String, handover::SuspendedClaim>>,
     counts: Mutex<counts::Counts>,
     /// One lock for each name that is being created, changed, deleted or scanned.
     locks: Mutex<HashMap<String, Weak<tokio::sync::Mutex<()>>>>,
     tasks: Tasks,
+    /// Comes before `stop`: sessions end, while the logs are still read and written.
+    leaving: Shutdown,
     stop: Shutdown,
 }
 
@@ -69,13 +84,15 @@ impl BrokerBackend {
     /// Starts a replica. It connects in the background; until then requests wait, and then fail with a retry hint. Must be
     /// called inside a runtime.
     pub fn start(broker: Arc<dyn Broker>, settings: BrokerSettings, context: &ProcessContext) -> Arc<BrokerBackend> {
-        let BrokerSettings { address, prefetch, is_needed } = settings;
+        let BrokerSettings { address, prefetch, is_needed, shared, unnamed_user } = settings;
         let memory = context.budget.share(context.budget.limit_bytes() / 4);
         let backend = Arc::new_cyclic(|this| BrokerBackend {
             this: this.clone(),
             broker,
             replicas: Mutex::new(Replicas::new(address.id)),
             address,
+            shared,
+            unnamed_user,
             context: SessionContext { clock: context.clock.clone(), sequences: Arc::default(), memory, prefetch },
             health: is_needed.then(|| context.health.clone()),
             catalogue: RwLock::default(),
@@ -84,9 +101,11 @@ impl BrokerBackend {
             announce: Notify::new(),
             heard: Notify::new(),
             sessions: Mutex::default(),
+            suspended: Mutex::default(),
             counts: Mutex::default(),
             locks: Mutex::default(),
             tasks: Tasks::new(),
+            leaving: Shutdown::new(),
             stop: Shutdown::new(),
         });
         backend.report_health();
@@ -95,6 +114,7 @@ impl BrokerBackend {
         backend.spawn("announcer of the queue-bridge", backend.clone().keep_announcing());
         backend.spawn("supervisor of the queue's sessions", backend.clone().supervise_sessions());
         backend.spawn("counter of the queue's messages", backend.clone().keep_counting());
+        backend.spawn("rescuer of the queue's evicted messages", backend.clone().keep_rescuing());
         backend
     }
 
@@ -113,6 +133,11 @@ impl BrokerBackend {
         self.counts.lock().delayed
     }
 
+    /// The messages that the broker has removed before they were delivered.
+    pub fn losses(&self) -> &Losses {
+        &self.shared.losses
+    }
+
     /// Runs a task until it ends or the replica stops.
     fn spawn(&self, name: &'static str, work: impl Future<Output = ()> + Send + 'static) {
         let stop = self.stop.clone();
@@ -125,19 +150,27 @@ impl BrokerBackend {
     }
 
     async fn lock(&self, name: &str) -> tokio::sync::OwnedMutexGuard<()> {
-        let lock = {
-            let mut locks = self.locks.lock();
-            locks.retain(|_, lock| lock.strong_count() > 0);
-            let lock = locks.get(name).and_then(Weak::upgrade).unwrap_or_default();
-            locks.insert(name.to_owned(), Arc::downgrade(&lock));
-            lock
-        };
-        lock.lock_owned().await
+        self.mutex(name).lock_owned().await
+    }
+
+    fn mutex(&self, name: &str) -> Arc<tokio::sync::Mutex<()>> {
+        let mut locks = self.locks.lock();
+        locks.retain(|_, lock| lock.strong_count() > 0);
+        let lock = locks.get(name).and_then(Weak::upgrade).unwrap_or_default();
+        locks.insert(name.to_owned(), Arc::downgrade(&lock));
+        lock
     }
 
     fn owner_for(&self, queue: &str) -> Owner {
-        let claimed_at = self.sessions.lock().get(queue).map(|claim| claim.since.0);
+        let claimed_at = match self.sessions.lock().get(queue) {
+            Some(claim) => Some(claim.since.0),
+            None => self.suspended.lock().get(queue).map(|claim| claim.since.0),
+        };
         self.replicas.lock().owner(queue, claimed_at)
+    }
+
+    fn catch_up_time(&self) -> Duration {
+        self.replicas.lock().catch_up_time(self.context.clock.monotonic())
     }
 
     fn owns(&self, queue: &str) -> bool {
@@ -152,6 +185,10 @@ impl QueueBackend for BrokerBackend {
     }
 
     async fn started(&self) -> Result<(), BackendError> {
+        let catch_up_time = self.catch_up_time();
+        if !catch_up_time.is_zero() {
+            tokio::time::sleep(catch_up_time).await;
+        }
         self.wait_until_started().await
     }
 
@@ -167,8 +204,9 @@ impl QueueBackend for BrokerBackend {
     }
 
     async fn subscribe(&self, subscription: SubscriptionRef<'_>) -> Result<(), BackendError> {
-        if self.find(subscription).is_ok() {
-            return Ok(());
+        let Err(BackendError::Queue(missing)) = self.find(subscription) else { return Ok(()) };
+        if !self.shared.creates_on_use {
+            return Err(BackendError::NotCreated(missing));
         }
         self.change_subscription(subscription, Box::new(|_| ()), TopicPosition::Earliest).await
     }
@@ -195,7 +233,7 @@ impl QueueBackend for BrokerBackend {
         for (_, action) in &actions {
             action.check()?;
         }
-        self.settle_in_session(&self.find(subscription)?.queue.name, actions).await
+        self.settle_in_session(subscription, actions).await
     }
 
     async fn topics(&self, tenant: &TenantName) -> Result<Vec<TopicView>, BackendError> {
@@ -208,11 +246,20 @@ impl QueueBackend for BrokerBackend {
     }
 
     async fn change_topic(&self, tenant: &TenantName, topic: &Name, _: TopicChange) -> Result<(), BackendError> {
-        self.ensure_topic(tenant, topic).await.map(drop)
+        self.wait_until_started().await?;
+        let name = names::topic(tenant, topic);
+        if self.catalogue.read().topics.contains_key(&name) {
+            return self.broker.create_topic(&name).await;
+        }
+        self.define_topic(tenant, topic).await
     }
 
     async fn delete_topic(&self, tenant: &TenantName, topic: &Name) -> Result<(), BackendError> {
-        self.remove_topic(tenant, topic).await
+        self.remove_topic(tenant, topic, Removal::Delete).await
+    }
+
+    async fn forget_topic(&self, tenant: &TenantName, topic: &Name) -> Result<(), BackendError> {
+        self.remove_topic(tenant, topic, Removal::Forget).await
     }
 
     async fn browse(&self, _: &TenantName, _: &Name, _: u64, _: PageSize) -> Result<Page, BackendError> {
@@ -240,7 +287,9 @@ impl QueueBackend for BrokerBackend {
         if self.session(&subscription.queue.name).is_some_and(|session| session.closing.is_requested()) {
             return Err(self.kind().unavailable("it has not taken back the messages in flight, so nothing was purged"));
         }
-        self.broker.purge(&subscription.queue).await
+        self.broker.purge(&subscription.queue).await?;
+        self.take_leases(&subscription.queue);
+        Ok(())
     }
 
     async fn change_subscription(
@@ -253,7 +302,13 @@ impl QueueBackend for BrokerBackend {
     }
 
     async fn delete_subscription(&self, subscription: SubscriptionRef<'_>) -> Result<(), BackendError> {
-        self.remove_subscription(&*self.find(subscription)?).await
+        let subscription = self.find(subscription)?;
+        self.broker.check_deletion(&subscription.queue).await?;
+        self.remove_subscription(&subscription, Removal::Delete).await
+    }
+
+    async fn forget_subscription(&self, subscription: SubscriptionRef<'_>) -> Result<(), BackendError> {
+        self.remove_subscription(&*self.find(subscription)?, Removal::Forget).await
     }
 
     async fn seek(&self, subscription: SubscriptionRef<'_>, to: TopicPosition) -> Result<(), BackendError> {
@@ -261,7 +316,9 @@ impl QueueBackend for BrokerBackend {
         let subscription = self.find(subscription)?;
         let _guard = self.lock(&subscription.queue.name).await;
         self.close_session(&subscription.queue.name).await;
-        self.broker.seek(&subscription.queue, to).await
+        self.broker.seek(&subscription.queue, to).await?;
+        self.take_leases(&subscription.queue);
+        Ok(())
     }
 
     async fn dead_letters(
@@ -312,11 +369,18 @@ impl QueueBackend for BrokerBackend {
 
     async fn stop(&self, within: Duration) -> Vec<&'static str> {
         // Sessions send their last acknowledgements and end before the others are told to take over.
-        self.stop.request();
+        let end = tokio::time::Instant::now() + within * 3 / 4;
+        self.leaving.request();
+        basics::ignore_error(
+            tokio::time::timeout(within / 5, self.finish_renewals()).await,
+            "the next owner renews them",
+        );
         for claim in self.sessions.lock().values() {
             claim.session.closing.request();
         }
-        let late = self.tasks.join(within * 3 / 4).await;
+        self.hand_over_leases(within / 2).await;
+        self.stop.request();
+        let late = self.tasks.join(end - tokio::time::Instant::now()).await;
         let leaving = async {
             basics::ignore_error(self.announce_once().await, "the others notice the silence");
             self.broker.close().await;

@@ -1,35 +1,24 @@
 //! What a message broker has to provide.
 
 use crate::envelope::Envelope;
-use crate::names::INTERNAL_PREFIX;
+use crate::losses::Losses;
+use crate::names::Installation;
+use crate::queue::{Destination, Queue, ReceivedMessage};
+use crate::requirements::{Check, Workload};
 use crate::session::Session;
 use async_trait::async_trait;
-use basics::Timestamp;
 use queue_backend::{BackendError, BackendKind};
 use queue_engine::{NewMessage, TopicPosition};
 
-/// What a subscription consumes, or one step of the delay ladder.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Queue {
-    /// Its name at the broker.
-    pub name: String,
-    /// The topic that feeds it. A delay step has none, and no dead letters.
-    pub topic: Option<String>,
-    /// Whether it gets the messages that its topic received while it had no subscription.
-    pub takes_backlog: bool,
-    /// How many queues of the same name were deleted before it.
-    pub generation: u32,
-}
-
-/// Where a message is published, by the name at the broker.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Destination {
-    /// Every subscription of a topic.
-    Topic(String),
-    /// One queue.
-    Queue(String),
-    /// The dead letters of a queue.
-    DeadLetters(String),
+/// What a broker's client shares with its backend.
+#[derive(Clone)]
+pub struct BrokerContext {
+    /// Gives the internal names.
+    pub installation: Installation,
+    /// Whether a missing topic or subscription is created when it is used.
+    pub creates_on_use: bool,
+    /// Where lost messages are reported.
+    pub losses: Losses,
 }
 
 /// A message to publish. Its delay and expiry are those of the envelope.
@@ -39,17 +28,6 @@ pub struct OutgoingMessage<'m> {
     pub message: &'m NewMessage,
     /// Ours.
     pub envelope: Envelope,
-}
-
-/// A message as the broker delivers it, with our headers still among the others.
-#[derive(Debug)]
-pub struct ReceivedMessage {
-    /// What it is acknowledged by. Tags grow in the order of delivery.
-    pub tag: u64,
-    /// The message; its id is empty if it has none.
-    pub message: NewMessage,
-    /// When it was published, if the broker knows.
-    pub published_at: Option<Timestamp>,
 }
 
 /// What the broker holds for a queue.
@@ -72,10 +50,10 @@ pub enum Log {
 
 impl Log {
     /// Its name at the broker.
-    pub fn name(self) -> String {
+    pub fn name(self, installation: &Installation) -> String {
         match self {
-            Log::Catalogue => format!("{INTERNAL_PREFIX}catalogue"),
-            Log::Replicas => format!("{INTERNAL_PREFIX}replicas"),
+            Log::Catalogue => installation.singleton("catalogue"),
+            Log::Replicas => installation.singleton("replicas"),
         }
     }
 }
@@ -120,11 +98,27 @@ pub trait Broker: Send + Sync {
         false
     }
 
+    /// Tells whether a topic exists.
+    async fn has_topic(&self, topic: &str) -> Result<bool, BackendError>;
+
     /// Creates a topic, unless it exists.
     async fn create_topic(&self, topic: &str) -> Result<(), BackendError>;
 
+    /// Makes an existing topic deliver to all its queues, after a publish has failed with `NoTopic`.
+    async fn connect_topic(&self, _topic: &str, _queues: &[Queue]) -> Result<(), BackendError> {
+        Ok(())
+    }
+
     /// Deletes a topic, if it exists.
     async fn delete_topic(&self, topic: &str) -> Result<(), BackendError>;
+
+    /// Deletes what the queue-bridge keeps for a topic, but not the topic.
+    async fn release_topic(&self, _topic: &str) -> Result<(), BackendError> {
+        Ok(())
+    }
+
+    /// Drops what this replica remembers of an earlier topic of the same name, whose messages were deleted on purpose.
+    fn forget_topic(&self, _topic: &str) {}
 
     /// Counts the messages that a topic keeps outside of its queues.
     async fn topic_size(&self, topic: &str) -> Result<u64, BackendError>;
@@ -137,8 +131,8 @@ pub trait Broker: Send + Sync {
         Ok(())
     }
 
-    /// Fails if a topic will refuse a message of this length, for a delayed one whose publisher is told now.
-    async fn check_size(&self, _topic: &str, _bytes: u64) -> Result<(), BackendError> {
+    /// Fails if a topic would refuse a delayed message when it is due, so that its publisher can be told now.
+    async fn check_delayed(&self, _topic: &str, _message: &NewMessage) -> Result<(), BackendError> {
         Ok(())
     }
 
@@ -150,8 +144,28 @@ pub trait Broker: Send + Sync {
     /// Creates a queue with its dead letters, unless it exists.
     async fn create_queue(&self, queue: &Queue) -> Result<(), BackendError>;
 
+    /// Like [`Broker::create_queue`], for a queue that should exist. If it does not, that is reported as a loss.
+    async fn restore_queue(&self, queue: &Queue) -> Result<(), BackendError> {
+        self.create_queue(queue).await
+    }
+
+    /// Binds a queue to its topic again, and removes the bindings that only its `previous` definition had.
+    async fn bind_queue(&self, _queue: &Queue, _previous: &Queue) -> Result<(), BackendError> {
+        Ok(())
+    }
+
+    /// Fails if the broker would refuse [`Broker::delete_queue`]. Changes nothing.
+    async fn check_deletion(&self, _queue: &Queue) -> Result<(), BackendError> {
+        Ok(())
+    }
+
     /// Deletes a queue with its dead letters, if it exists.
     async fn delete_queue(&self, queue: &Queue) -> Result<(), BackendError>;
+
+    /// Stops sending retries to a queue that stays at the broker.
+    async fn release_queue(&self, _queue: &Queue) -> Result<(), BackendError> {
+        Ok(())
+    }
 
     /// Moves a queue without a session. Only called if the broker supports seeking, and never with a sequence.
     async fn seek(&self, queue: &Queue, to: TopicPosition) -> Result<(), BackendError>;
@@ -165,7 +179,7 @@ pub trait Broker: Send + Sync {
     async fn counts(&self, queue: &Queue) -> Result<QueueCounts, BackendError>;
 
     /// Publishes messages in order, and returns for each whether the broker has confirmed that it is stored. The error
-    /// `NoTopic` asks the caller to create the topic and its queues again.
+    /// `NoTopic` asks the caller to restore the destination.
     async fn publish(&self, to: &Destination, messages: &[OutgoingMessage<'_>]) -> Vec<Result<(), BackendError>>;
 
     /// Feeds a session from its queue, and passes its acknowledgements on, until the session closes or the connection fails.
@@ -174,6 +188,17 @@ pub trait Broker: Send + Sync {
 
     /// Begins to read the dead letters of a queue.
     async fn scan_dead_letters(&self, queue: &Queue) -> Result<Box<dyn DeadLetterScan>, BackendError>;
+
+    /// Begins to read the delayed and unrouted messages that a policy has evicted from their queues; `None` without any.
+    async fn scan_evicted(&self) -> Result<Option<Box<dyn DeadLetterScan>>, BackendError> {
+        Ok(None)
+    }
+
+    /// Tells whether a replica of this installation has ever started, or its catalogue was prepared.
+    async fn has_catalogue(&self) -> Result<bool, BackendError>;
+
+    /// Verifies the permissions and settings that a workload needs. Leaves nothing behind at the broker.
+    async fn verify(&self, workload: &Workload) -> Vec<Check>;
 
     /// Appends a record to a log, and waits for the confirm.
     async fn append(&self, log: Log, key: &str, value: &[u8]) -> Result<(), BackendError>;

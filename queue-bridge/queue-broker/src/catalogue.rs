@@ -2,11 +2,12 @@
 //!
 //! Always true: the last record of a key alone says what the key is, so the broker may drop the earlier ones.
 
-use crate::broker::{Destination, Queue};
 use crate::delays::Step;
+use crate::leases::Lease;
 use crate::names;
+use crate::queue::{Destination, Queue};
 use basics::{TenantName, Timestamp, unsigned_millis};
-use queue_engine::{Filter, Name, SubscriptionId, SubscriptionSettings};
+use queue_engine::{ConsumerSettings, Filter, KeyOrdering, Name, SubscriptionId, SubscriptionSettings};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -41,7 +42,9 @@ pub(crate) enum Change {
         created_at: i64,
         generation: u32,
         takes_backlog: bool,
-        settings: StoredSettings,
+        #[serde(default, skip_serializing_if = "is_default")]
+        is_managed: bool,
+        settings: Box<StoredSettings>,
     },
     SubscriptionDeleted {
         name: String,
@@ -50,8 +53,67 @@ pub(crate) enum Change {
     DelayStep {
         seconds: u64,
     },
+    /// The user at the broker of an installation without a name. The first record counts.
+    Owner {
+        user: String,
+    },
+    /// Some of the leases that a replica had when it stopped. Records with the same `id` belong together.
+    Handover {
+        name: String,
+        generation: u32,
+        id: u64,
+        leases: Vec<Lease>,
+    },
+    /// A session has taken over those leases, or they have been ended.
+    HandoverTaken {
+        name: String,
+        id: u64,
+    },
     /// Changes nothing. When its writer reads it, it has read all earlier records.
     Marker,
+}
+
+/// The leases that wait for the next session of a queue.
+#[derive(Debug, Default)]
+pub(crate) struct Handover {
+    pub(crate) id: u64,
+    pub(crate) generation: u32,
+    pub(crate) leases: Vec<Lease>,
+}
+
+pub(crate) fn topic_key(name: &str) -> String {
+    format!("topic/{name}")
+}
+
+pub(crate) fn subscription_key(name: &str) -> String {
+    format!("subscription/{name}")
+}
+
+pub(crate) fn step_key(step: Step) -> String {
+    format!("step/{}", step.0)
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "KeyOrdering", rename_all = "snake_case")]
+enum StoredOrdering {
+    Single,
+    Runs,
+    Ignored,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "ConsumerSettings")]
+struct StoredConsumer {
+    #[serde(with = "StoredOrdering")]
+    ordering: KeyOrdering,
+    in_flight_max: Option<u16>,
+    in_flight_bytes_max: Option<u64>,
+    source: Option<String>,
+    binding_keys: Vec<String>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -62,6 +124,8 @@ pub(crate) struct StoredSettings {
     backoff_min_ms: u64,
     backoff_max_ms: u64,
     note: String,
+    #[serde(default, skip_serializing_if = "is_default", with = "StoredConsumer")]
+    consumer: ConsumerSettings,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -87,7 +151,6 @@ pub(crate) struct Topic {
 pub(crate) struct Subscription {
     pub(crate) id: SubscriptionId,
     pub(crate) queue: Queue,
-    pub(crate) created_at: Timestamp,
     pub(crate) settings: SubscriptionSettings,
 }
 
@@ -97,6 +160,8 @@ pub(crate) struct Catalogue {
     pub(crate) topics: BTreeMap<String, Topic>,
     pub(crate) subscriptions: BTreeMap<String, Arc<Subscription>>,
     pub(crate) steps: BTreeSet<Step>,
+    pub(crate) owner: Option<String>,
+    pub(crate) handovers: BTreeMap<String, Handover>,
     /// The last generation of each name that was deleted.
     deleted: BTreeMap<Destination, u32>,
     /// The offset of the last record.
@@ -120,7 +185,16 @@ impl Catalogue {
                 self.topics.remove(&name);
                 self.deleted.insert(Destination::Topic(name), generation);
             }
-            Change::Subscription { tenant, topic, subscription, created_at, generation, takes_backlog, settings } => {
+            Change::Subscription {
+                tenant,
+                topic,
+                subscription,
+                created_at,
+                generation,
+                takes_backlog,
+                is_managed,
+                settings,
+            } => {
                 let id = SubscriptionId {
                     tenant: tenant.parse().ok()?,
                     topic: topic.parse().ok()?,
@@ -134,20 +208,76 @@ impl Catalogue {
                 let is_taken = self
                     .subscriptions(&topic)
                     .any(|subscription| subscription.queue.takes_backlog && subscription.queue.name != name);
-                let queue = Queue { name, topic: Some(topic), takes_backlog: takes_backlog && !is_taken, generation };
-                let subscription = Subscription { id, queue, created_at: Timestamp(created_at), settings };
+                let queue = Queue {
+                    name,
+                    topic: Some(topic),
+                    takes_backlog: takes_backlog && !is_taken,
+                    generation,
+                    source: settings.consumer.source.clone(),
+                    binding_keys: settings.consumer.binding_keys.clone(),
+                    is_managed,
+                    created_at: Timestamp(created_at),
+                };
+                let subscription = Subscription { id, queue, settings };
                 self.subscriptions.insert(subscription.queue.name.clone(), Arc::new(subscription));
             }
             Change::SubscriptionDeleted { name, generation } => {
                 self.subscriptions.remove(&name);
+                self.handovers.remove(&name);
                 self.deleted.insert(Destination::Queue(name), generation);
             }
             Change::DelayStep { seconds } => {
                 self.steps.insert(Step(seconds));
             }
+            Change::Owner { user } => {
+                self.owner.get_or_insert(user);
+            }
+            Change::Handover { name, generation, id, leases } => {
+                let handover = self.handovers.entry(name).or_default();
+                if handover.id != id {
+                    *handover = Handover { id, generation, leases: Vec::new() };
+                }
+                handover.leases.extend(leases);
+            }
+            Change::HandoverTaken { name, id } => {
+                if self.handovers.get(&name).is_some_and(|handover| handover.id == id) {
+                    self.handovers.remove(&name);
+                }
+            }
             Change::Marker => {}
         }
         Some(())
+    }
+
+    /// The records, with their keys, of the definitions that `other` neither has nor has deleted.
+    pub(crate) fn missing_from(&self, other: &Catalogue) -> Vec<(String, Change)> {
+        let mut missing = Vec::new();
+        for (name, topic) in &self.topics {
+            if other.lacks(&Destination::Topic(name.clone()), topic.generation) {
+                missing.push((topic_key(name), topic.to_change()));
+            }
+        }
+        for (name, subscription) in &self.subscriptions {
+            if other.lacks(&Destination::Queue(name.clone()), subscription.queue.generation) {
+                missing.push((subscription_key(name), subscription.to_change()));
+            }
+        }
+        for step in self.steps.difference(&other.steps) {
+            missing.push((step_key(*step), Change::DelayStep { seconds: step.0 }));
+        }
+        missing
+    }
+
+    fn lacks(&self, destination: &Destination, generation: u32) -> bool {
+        self.generation(destination).is_none() && !self.is_deleted(destination, generation)
+    }
+
+    /// The queue of a subscription or of a delay step.
+    pub(crate) fn queue(&self, name: &str) -> Option<Queue> {
+        match self.subscriptions.get(name) {
+            Some(subscription) => Some(subscription.queue.clone()),
+            None => self.steps.iter().map(|step| step.queue()).find(|queue| queue.name == name),
+        }
     }
 
     /// The subscriptions of a topic, by its name at the broker.
@@ -191,6 +321,17 @@ impl Catalogue {
     }
 }
 
+impl Topic {
+    pub(crate) fn to_change(&self) -> Change {
+        Change::Topic {
+            tenant: self.tenant.to_string(),
+            topic: self.name.to_string(),
+            created_at: self.created_at.0,
+            generation: self.generation,
+        }
+    }
+}
+
 impl Subscription {
     pub(crate) fn to_change(&self) -> Change {
         let settings = &self.settings;
@@ -198,17 +339,19 @@ impl Subscription {
             tenant: self.id.tenant.to_string(),
             topic: self.id.topic.to_string(),
             subscription: self.id.subscription.to_string(),
-            created_at: self.created_at.0,
+            created_at: self.queue.created_at.0,
             generation: self.queue.generation,
             takes_backlog: self.queue.takes_backlog,
-            settings: StoredSettings {
+            is_managed: self.queue.is_managed,
+            settings: Box::new(StoredSettings {
                 filter: settings.filter.as_ref().map(StoredFilter::new),
                 max_attempts: settings.attempts_max,
                 lease_ms: unsigned_millis(settings.lease),
                 backoff_min_ms: unsigned_millis(settings.backoff_min),
                 backoff_max_ms: unsigned_millis(settings.backoff_max),
                 note: settings.note.clone(),
-            },
+                consumer: settings.consumer.clone(),
+            }),
         }
     }
 }
@@ -222,6 +365,7 @@ impl StoredSettings {
             backoff_min: Duration::from_millis(self.backoff_min_ms),
             backoff_max: Duration::from_millis(self.backoff_max_ms),
             note: self.note,
+            consumer: self.consumer,
             ..SubscriptionSettings::default()
         }
     }

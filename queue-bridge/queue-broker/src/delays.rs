@@ -7,9 +7,9 @@
 //! Always true: the way through the steps depends only on the delay, so messages with equal delays keep their order. Only a
 //! message that its destination keeps refusing is delayed again, and can then be overtaken.
 
-use crate::broker::{Destination, Queue};
 use crate::envelope::Envelope;
-use crate::names::internal;
+use crate::names::DEFAULT_PREFIX;
+use crate::queue::{Destination, Queue};
 use basics::Timestamp;
 use std::time::Duration;
 
@@ -24,8 +24,13 @@ pub(crate) struct Step(pub(crate) u64);
 
 impl Step {
     pub(crate) fn queue(self) -> Queue {
-        Queue { name: internal("delay", &format!("{}s", self.0)), topic: None, takes_backlog: false, generation: 0 }
+        Queue { name: format!("{DEFAULT_PREFIX}delay.{}s", self.0), ..Queue::default() }
     }
+}
+
+/// The queues of all steps, whether or not they have been used yet.
+pub fn delay_queues() -> impl Iterator<Item = Queue> {
+    [0].into_iter().chain(STEPS).map(|seconds| Step(seconds).queue())
 }
 
 /// Returns the step that a message has to wait in next, and notes in its envelope where it goes afterwards. `None` if it is

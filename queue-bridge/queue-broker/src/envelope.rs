@@ -1,11 +1,12 @@
 //! What the queue-bridge knows about a message beyond its content. It travels in headers, so the payload stays as it is.
 
-use crate::broker::{Destination, ReceivedMessage};
+use crate::queue::{Destination, ReceivedMessage};
 use basics::Timestamp;
 use queue_backend::new_id;
 use queue_engine::limits::ERROR_BYTES_MAX;
 use queue_engine::{DeadReason, HeaderValue, Message, NewMessage, When};
 use std::sync::atomic::{AtomicU64, Ordering};
+use xxhash_rust::xxh3::xxh3_64;
 
 const SEQUENCE: &str = "outrigger-sequence";
 const PUBLISHED_AT: &str = "outrigger-published-at";
@@ -19,7 +20,9 @@ const DESTINATION: &str = "outrigger-destination";
 const WAKE_AT: &str = "outrigger-wake-at";
 const GENERATION: &str = "outrigger-generation";
 const REQUEUED: &str = "outrigger-requeued";
-const ALL: [&str; 12] = [
+const ADDRESS: &str = "outrigger-address";
+const ALL: [&str; 13] = [
+    ADDRESS,
     REQUEUED,
     GENERATION,
     SEQUENCE,
@@ -61,6 +64,21 @@ pub struct Envelope {
     pub delayed: Option<(Destination, Timestamp)>,
     /// In a delay step: the generation of that destination. A later one of the same name does not get the message.
     pub generation: u32,
+    /// Whether the message came without an id, and so gets another one with each delivery by the broker. Has no header.
+    pub has_generated_id: bool,
+}
+
+/// How a message relates to the one that its envelope was written for. Other programs copy headers.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Provenance {
+    /// It is that message, where the queue-bridge published it.
+    Original,
+    /// It has the same id and payload, but was published at this other address.
+    Moved(String),
+    /// It has the same id, but another payload.
+    Derived,
+    /// It has an id of its own, or no address.
+    Unrelated,
 }
 
 /// Gives out sequences that grow.
@@ -89,6 +107,29 @@ impl Envelope {
         name.starts_with("outrigger-") && ALL.contains(&name)
     }
 
+    /// The header that ties an envelope to one message at one address of the broker.
+    pub fn address_header(message: &NewMessage, address: &str) -> (&'static str, String) {
+        (ADDRESS, format!("{:x} {:x} {address}", xxh3_64(message.id.as_bytes()), xxh3_64(&message.payload)))
+    }
+
+    /// Removes the envelope of a message that was found at `address`, if it was written for another message or address.
+    pub fn remove_if_copied(message: &mut NewMessage, address: &str) -> Provenance {
+        let Some((_, header)) = message.headers.iter().find(|(name, _)| name == ADDRESS) else {
+            return Provenance::Unrelated;
+        };
+        let mut fields = header.text().unwrap_or_default().splitn(3, ' ');
+        let has_same_id = is_hash_of(fields.next(), message.id.as_bytes());
+        let has_same_payload = is_hash_of(fields.next(), &message.payload);
+        let provenance = match fields.next().unwrap_or_default() {
+            _ if !has_same_id => Provenance::Unrelated,
+            _ if !has_same_payload => Provenance::Derived,
+            written if written == address => return Provenance::Original,
+            written => Provenance::Moved(written.to_owned()),
+        };
+        message.headers.retain(|(name, _)| !Envelope::is_own_header(name));
+        provenance
+    }
+
     /// Its headers.
     pub fn headers(&self) -> impl Iterator<Item = (&'static str, String)> {
         let destination = self.delayed.as_ref().map(|(destination, _)| match destination {
@@ -114,7 +155,7 @@ impl Envelope {
     }
 
     /// Takes the envelope out of the headers. A value that cannot be read counts as absent, and the sequence as 0.
-    pub(crate) fn take_from(headers: &mut Vec<(String, HeaderValue)>) -> Envelope {
+    pub fn take_from(headers: &mut Vec<(String, HeaderValue)>) -> Envelope {
         let internal: Vec<_> = headers.extract_if(.., |(name, _)| Envelope::is_own_header(name)).collect();
         let text = |wanted: &str| internal.iter().find(|(name, _)| name == wanted)?.1.text();
         let time = |name: &str| Timestamp::parse_rfc3339(text(name)?);
@@ -137,6 +178,7 @@ impl Envelope {
             dead: reason.zip(time(DEAD_SINCE)),
             delayed: destination.zip(time(WAKE_AT)),
             generation: text(GENERATION).and_then(|text| text.parse().ok()).unwrap_or(0),
+            has_generated_id: false,
         }
     }
 
@@ -151,10 +193,15 @@ impl Envelope {
         }
         if message.id.is_empty() {
             message.id = new_id(now);
+            envelope.has_generated_id = true;
         }
         let of_sequence = Timestamp::from_unsigned_nanos(envelope.sequence.saturating_mul(1_000)).unwrap_or(now);
         (Message::from_broker(message, envelope.sequence, envelope.published_at.unwrap_or(of_sequence)), envelope)
     }
+}
+
+fn is_hash_of(hex: Option<&str>, bytes: &[u8]) -> bool {
+    hex.is_some_and(|hex| u64::from_str_radix(hex, 16) == Ok(xxh3_64(bytes)))
 }
 
 /// Formats an optional time as the value of a header.

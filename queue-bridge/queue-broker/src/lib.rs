@@ -18,19 +18,25 @@ mod broker;
 mod catalogue;
 mod delays;
 mod envelope;
+mod leases;
 pub mod limits;
+mod losses;
 pub mod names;
+mod queue;
 mod replicas;
+mod requirements;
 mod session;
 mod spool;
 mod window;
 
-pub use backend::{BrokerBackend, BrokerSettings};
-pub use broker::{
-    Broker, DeadLetterScan, Destination, Log, LogReader, LogRecord, OutgoingMessage, Queue, QueueCounts,
-    ReceivedMessage,
-};
-pub use envelope::Envelope;
+pub use backend::{BrokerBackend, BrokerSettings, read_workload};
+pub use broker::{Broker, BrokerContext, DeadLetterScan, Log, LogReader, LogRecord, OutgoingMessage, QueueCounts};
+pub use delays::delay_queues;
+pub use envelope::{Envelope, Provenance};
+pub use losses::{Loss, LossReason, Losses};
+pub use names::Installation;
+pub use queue::{Destination, Queue, ReceivedMessage};
+pub use requirements::{Check, Severity, Workload, shell_quoted};
 pub use session::Session;
 pub use spool::Spool;
 

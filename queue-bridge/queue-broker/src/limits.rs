@@ -23,7 +23,7 @@ pub(crate) const REFUSED_PAUSE_MAX: Duration = Duration::from_secs(257);
 /// The shortest wait of a pull: a message takes a moment from its confirm to its subscription's owner.
 pub(crate) const PULL_WAIT_MIN: Duration = Duration::from_millis(200);
 
-/// Memory for the fetched messages of one subscription. At the limit no more are fetched.
+/// Memory for the fetched messages of one subscription, unless it sets its own limit. At the limit no more are fetched.
 pub(crate) const SESSION_BYTES_MAX: u64 = 64 * MIB;
 /// A session without pulls and leases returns its messages to the broker after this time.
 /// A shorter time would slow down occasional pulls, since a Kafka group takes a few seconds to form again.
@@ -32,6 +32,25 @@ pub(crate) const SESSION_IDLE: Duration = Duration::from_secs(60);
 pub(crate) const DEFINITIONS_PER_TENANT_MAX: usize = 1_000;
 /// Longest name at the broker, with our prefixes: Kafka's limit. A longer one is refused.
 pub(crate) const NAME_BYTES_MAX: usize = 249;
+
+/// Longest name of an installation. A longer one is refused.
+pub(crate) const INSTALLATION_BYTES_MAX: usize = 32;
+/// The highest `max_in_flight` of a subscription. A higher one is refused.
+pub(crate) const IN_FLIGHT_MAX: u16 = 20_000;
+/// The lowest `max_in_flight_bytes`: a session fetches this much at once. A lower one is refused.
+pub(crate) const IN_FLIGHT_BYTES_MIN: u64 = MIB;
+/// Binding keys of a subscription. More are refused.
+pub(crate) const BINDING_KEYS_MAX: usize = 64;
+/// Leases in one record of the catalogue, which then has about 60 KB. More take several records.
+pub(crate) const LEASES_PER_RECORD: usize = 500;
+/// How long after its end a lease of an earlier session waits for its message. Then its attempts are forgotten.
+pub(crate) const LEASE_KEPT_FOR: Duration = Duration::from_secs(600);
+/// How long a replica claims a queue whose session has ended without leases, so that a reconnection does not move it.
+pub(crate) const CLAIM_KEPT_FOR: Duration = Duration::from_secs(10);
+/// Sources whose losses are counted separately. The losses of further ones are counted under the source `other`.
+pub(crate) const LOSS_SOURCES_MAX: usize = 1_000;
+/// The shortest pause between two searches for messages that the broker has evicted from internal queues.
+pub(crate) const RESCUE_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Dead letters that are read for one page. Further ones are listed once these are redriven or deleted.
 pub(crate) const DEAD_LISTED_MAX: usize = 10_000;

@@ -50,6 +50,10 @@ pub(crate) struct Replicas {
     others: HashMap<u64, OtherReplica>,
     echo_at: Option<Duration>,
     uptime: Duration,
+    /// When this process was last seen to run.
+    awake_at: Option<Duration>,
+    /// When it will have heard the others again after a stall.
+    caught_up_at: Duration,
 }
 
 /// What an announcement calls a queue.
@@ -59,7 +63,14 @@ pub(crate) fn queue_hash(queue: &str) -> u64 {
 
 impl Replicas {
     pub(crate) fn new(id: u64) -> Replicas {
-        Replicas { id, others: HashMap::new(), echo_at: None, uptime: Duration::ZERO }
+        Replicas {
+            id,
+            others: HashMap::new(),
+            echo_at: None,
+            uptime: Duration::ZERO,
+            awake_at: None,
+            caught_up_at: Duration::ZERO,
+        }
     }
 
     /// Notes an announcement, which may be our own.
@@ -83,6 +94,16 @@ impl Replicas {
             id,
             OtherReplica { address, catalogue_offset, claims, heard_at: now, heard_at_uptime: self.uptime },
         );
+    }
+
+    /// How long our claims are still in doubt, because this process stood still for long enough to be replaced. It must be
+    /// called every second or so.
+    pub(crate) fn catch_up_time(&mut self, now: Duration) -> Duration {
+        let stall = self.awake_at.replace(now).map_or(Duration::ZERO, |before| now.saturating_sub(before));
+        if stall > REPLICA_TIMEOUT - 2 * ANNOUNCE_INTERVAL {
+            self.caught_up_at = now + 2 * ANNOUNCE_INTERVAL;
+        }
+        self.caught_up_at.saturating_sub(now)
     }
 
     /// Forgets a replica that refuses connections, if it is silent too.

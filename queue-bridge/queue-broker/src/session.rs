@@ -1,14 +1,14 @@
 //! One consumer of one queue, from its connection to its end: where the broker's client and the API meet.
 //!
-//! When a session ends, its leases are lost and the broker delivers its messages again.
+//! When a session ends, the broker delivers its messages again. The next session continues their [leases](crate::leases).
 
-use crate::broker::{Queue, ReceivedMessage};
 use crate::envelope::{Envelope, Sequences};
 use crate::limits::{SESSION_BYTES_MAX, SESSION_IDLE};
+use crate::queue::{Queue, ReceivedMessage};
 use crate::window::{Now, Window};
 use basics::{Clock, MemoryBudget, Reservation};
 use parking_lot::Mutex;
-use queue_engine::SubscriptionSettings;
+use queue_engine::{ConsumerSettings, SubscriptionSettings};
 use service::Shutdown;
 use std::sync::Arc;
 use std::time::Duration;
@@ -43,6 +43,8 @@ pub(crate) enum Phase {
 /// The messages that one replica has fetched from a queue.
 pub struct Session {
     queue: Queue,
+    /// A change of these takes a new session.
+    pub(crate) consumer: ConsumerSettings,
     context: SessionContext,
     state: Mutex<State>,
     pub(crate) phase: watch::Sender<Phase>,
@@ -68,12 +70,15 @@ struct State {
 
 impl Session {
     pub(crate) fn new(queue: Queue, settings: SubscriptionSettings, context: SessionContext) -> Session {
+        let consumer = settings.consumer.clone();
         // Tags start again in each session. The random id keeps an old receipt from settling another message.
-        let window = Window::new(service::clock::random_u64(), queue.clone(), settings);
+        let mut window = Window::new(service::clock::random_u64(), queue.clone(), settings);
+        window.leased_max = consumer.in_flight_max.unwrap_or(context.prefetch).into();
         let memory = context.memory.fair_share().try_reserve(0);
         let used_at = context.clock.monotonic();
         Session {
             queue,
+            consumer,
             context,
             state: Mutex::new(State { window, memory, is_out_of_memory: false, used_at, is_kept_while_idle: false }),
             phase: watch::Sender::new(Phase::Opening),
@@ -92,7 +97,7 @@ impl Session {
 
     /// How many unacknowledged messages it may hold.
     pub fn prefetch(&self) -> u16 {
-        self.context.prefetch
+        self.context.prefetch.max(self.consumer.in_flight_max.unwrap_or(0))
     }
 
     /// How many bytes of them it may hold.
@@ -100,7 +105,7 @@ impl Session {
         // A subscription may take half of the budget, but a delay step only a sixteenth. Several of the nine steps can
         // be full at once, and for hours.
         let share = if self.queue.topic.is_some() { 2 } else { 16 };
-        SESSION_BYTES_MAX.min(self.context.memory.limit_bytes() / share)
+        self.consumer.in_flight_bytes_max.unwrap_or(SESSION_BYTES_MAX).min(self.context.memory.limit_bytes() / share)
     }
 
     /// Reports that the consumer runs, so that an empty window means an empty queue.
@@ -124,11 +129,16 @@ impl Session {
         let now = self.context.clock.now();
         let batch: Vec<_> = batch
             .into_iter()
-            .map(|received| (received.tag, Envelope::open(received, &self.context.sequences, now)))
+            .map(|received| {
+                (received.tag, received.needs_renewal, Envelope::open(received, &self.context.sequences, now))
+            })
             .collect();
         self.change(|window, now| {
-            for (tag, (message, envelope)) in batch {
+            for (tag, needs_renewal, (message, envelope)) in batch {
                 window.add(tag, message, envelope, now);
+                if needs_renewal {
+                    window.renew(tag, now);
+                }
             }
         });
     }
@@ -163,7 +173,7 @@ impl Session {
         self.closing.requested().await;
     }
 
-    /// Ends its leases. A consumer that fails calls it before it takes time to leave the broker.
+    /// Stops leasing and settling. A consumer that fails calls it before it takes time to leave the broker.
     pub fn close(&self) {
         self.closing.request();
     }
@@ -214,7 +224,7 @@ impl Session {
         // Closing returns the messages to the broker. A queue that another program declared may count that towards a
         // delivery limit, so its session closes only when it is empty.
         let may_return = if state.is_kept_while_idle { state.window.len() == 0 } else { state.window.is_untouched() };
-        may_return && now.saturating_sub(state.used_at) > SESSION_IDLE
+        may_return && !self.queue.is_managed && now.saturating_sub(state.used_at) > SESSION_IDLE
     }
 
     /// Waits until it has given its messages back, or failed.

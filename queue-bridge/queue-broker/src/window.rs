@@ -4,17 +4,18 @@
 //! [`Window::take_republishes`].
 //!
 //! Always true:
-//! - of the messages with one ordering key only the oldest is ever leased, and it stays here during its retry pause;
+//! - of the messages with one ordering key only the oldest are leased, by one pull, and they stay here during a retry pause;
 //! - a message leaves only by being acknowledged, and one that moves only after [`Window::moved`] confirms its copy.
 
-use crate::broker::{Destination, Queue};
 use crate::envelope::{Envelope, cut};
+use crate::leases::{InheritedLeases, Lease, fingerprint};
 use crate::limits::{MOVE_ATTEMPTS_MAX, REFUSED_PAUSE_MAX, REFUSED_PAUSE_MIN, RETRY_PAUSE};
+use crate::queue::{Destination, Queue};
 use basics::Timestamp;
 use queue_engine::limits::{MESSAGE_BYTES_MAX, PULL_MESSAGES_MAX};
 use queue_engine::{
-    Action, DeadReason, Delivery, Message, PageSize, PullRequest, Receipt, SubscriptionCounts, SubscriptionSettings,
-    UnsettledMessage,
+    Action, DeadReason, Delivery, KeyOrdering, Message, PageSize, PullRequest, Receipt, SubscriptionCounts,
+    SubscriptionSettings, UnsettledMessage,
 };
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::time::Duration;
@@ -40,8 +41,7 @@ pub(crate) struct Republish {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum State {
-    /// An older message has its ordering key.
-    Blocked,
+    /// It can be leased when its ordering key allows.
     Ready,
     Leased {
         until: Duration,
@@ -67,8 +67,20 @@ struct HeldMessage {
     key: u64,
     state: State,
     deliveries: u32,
+    /// The receipt of its last delivery, which may be from an earlier session.
+    receipt: Option<Receipt>,
+    /// Whether it is being replaced by a copy that the broker has not delivered yet.
+    is_renewing: bool,
     /// How often its parcel was not confirmed.
     failed_moves: u8,
+}
+
+/// The held messages of one ordering key.
+#[derive(Debug, Default)]
+struct KeyQueue {
+    /// In the order of their arrival.
+    tags: VecDeque<u64>,
+    leased_count: usize,
 }
 
 impl HeldMessage {
@@ -86,11 +98,17 @@ pub(crate) struct Window {
     pub(crate) settings: SubscriptionSettings,
     pub(crate) counts: SubscriptionCounts,
     held: BTreeMap<u64, HeldMessage>,
+    /// The messages that a pull can begin with.
     ready: BTreeSet<u64>,
     /// When leases and pauses end.
     timers: BTreeSet<(Duration, u64)>,
     leaving: BTreeSet<(Duration, u64)>,
-    by_key: HashMap<u64, VecDeque<u64>>,
+    by_key: HashMap<u64, KeyQueue>,
+    leased_count: usize,
+    pub(crate) leased_max: usize,
+    pub(crate) inherited: InheritedLeases,
+    /// The tags of the messages whose leases began in an earlier session.
+    inherited_tags: HashMap<Receipt, u64>,
     acks: Vec<u64>,
     bytes: u64,
 }
@@ -107,6 +125,10 @@ impl Window {
             timers: BTreeSet::new(),
             leaving: BTreeSet::new(),
             by_key: HashMap::new(),
+            leased_count: 0,
+            leased_max: usize::MAX,
+            inherited: InheritedLeases::default(),
+            inherited_tags: HashMap::new(),
             acks: Vec::new(),
             bytes: 0,
         }
@@ -126,9 +148,10 @@ impl Window {
         // Retries and redriven messages have passed the filter before, and are not tested again.
         let is_filtered =
             !envelope.is_requeued && self.settings.filter.as_ref().is_some_and(|filter| !filter.matches(&message));
+        let lease = self.inherited.take(&message, &envelope);
         // These messages are acknowledged without a delivery. In a delay step, one without a destination cannot be
         // moved.
-        if is_expired || is_filtered || (is_step && envelope.delayed.is_none()) {
+        if lease.is_none() && (is_expired || is_filtered || (is_step && envelope.delayed.is_none())) {
             self.counts.expired += u64::from(is_expired);
             self.acks.push(tag);
             return;
@@ -144,19 +167,77 @@ impl Window {
             None => (envelope.dead.is_some() || envelope.deliver_at > Some(now.wall)).then_some(Duration::ZERO),
         };
         // A message that is about to leave takes no ordering key, and so blocks no other message.
-        let key = if leaves_in.is_some() { 0 } else { message.key_hash() };
-        let is_blocked = key != 0 && self.by_key.contains_key(&key);
+        let is_unordered = leaves_in.is_some() || self.settings.consumer.ordering == KeyOrdering::Ignored;
+        let key = if is_unordered { 0 } else { message.key_hash() };
         if key != 0 {
-            self.by_key.entry(key).or_default().push_back(tag);
+            self.by_key.entry(key).or_default().tags.push_back(tag);
         }
         self.bytes += HELD_BYTES + message.stored_len() as u64;
-        self.held
-            .insert(tag, HeldMessage { message, envelope, key, state: State::Blocked, deliveries: 0, failed_moves: 0 });
-        match leaves_in {
-            Some(time) => self.set(tag, State::Leaving { at: now.steady.saturating_add(time) }),
-            None if is_blocked => {}
-            None => self.set(tag, State::Ready),
+        let mut held = HeldMessage {
+            message,
+            envelope,
+            key,
+            state: State::Moving,
+            deliveries: 0,
+            receipt: None,
+            is_renewing: false,
+            failed_moves: 0,
+        };
+        let state = match (leaves_in, lease) {
+            (Some(time), _) => State::Leaving { at: now.steady.saturating_add(time) },
+            (None, Some(lease)) => self.continue_lease(tag, &mut held, &lease, now),
+            (None, None) => State::Ready,
+        };
+        self.held.insert(tag, held);
+        self.set(tag, state);
+    }
+
+    fn continue_lease(&mut self, tag: u64, held: &mut HeldMessage, lease: &Lease, now: Now) -> State {
+        held.deliveries = 1;
+        held.envelope.attempts = held.envelope.attempts.max(lease.attempts);
+        held.receipt = lease.receipt();
+        let until = now.steady.saturating_add(Timestamp(lease.until).since(now.wall));
+        let Some(receipt) = held.receipt else { return State::Pausing { until } };
+        self.inherited_tags.insert(receipt, tag);
+        State::Leased { until }
+    }
+
+    /// Replaces a waiting message by a copy at the end of its queue, which starts the broker's count of deliveries again.
+    /// A message with an ordering key has to keep its position.
+    pub(crate) fn renew(&mut self, tag: u64, now: Now) {
+        if let Some(held) = self.held.get_mut(&tag)
+            && held.key == 0
+            && held.state == State::Ready
+        {
+            held.is_renewing = true;
+            self.set(tag, State::Leaving { at: now.steady });
         }
+    }
+
+    pub(crate) fn is_renewing(&self) -> bool {
+        self.held.values().any(|held| held.is_renewing)
+    }
+
+    /// What the next session needs to continue the leases, pauses and attempts of this one.
+    pub(crate) fn leases(&self, now: Now) -> Vec<Lease> {
+        let mut leases = Vec::new();
+        for held in self.held.values().filter(|held| held.deliveries > 0) {
+            let (until, receipt) = match held.state {
+                State::Leased { until } => (until, held.receipt),
+                State::LeaseEnded => (now.steady, held.receipt),
+                State::Pausing { until } => (until, None),
+                State::Ready if held.envelope.attempts > 0 => (now.steady, None),
+                State::Ready | State::Leaving { .. } | State::Moving => continue,
+            };
+            leases.push(Lease {
+                fingerprint: fingerprint(&held.message, &held.envelope),
+                receipt: receipt.map(|receipt| receipt.to_string()),
+                until: now.wall.saturating_add(until.saturating_sub(now.steady)).0,
+                attempts: held.envelope.attempts,
+            });
+        }
+        leases.extend(self.inherited.iter().cloned());
+        leases
     }
 
     /// Leases the oldest messages that are ready.
@@ -165,57 +246,83 @@ impl Window {
         let lease = request.lease.unwrap_or(self.settings.lease);
         let mut deliveries = Vec::new();
         let mut bytes = 0;
+        let mut next_of_run = None;
         // The byte limit is tested before a message is added and never for the first, so a large one is still
         // delivered.
         while deliveries.len() < request.messages_max.clamp(1, PULL_MESSAGES_MAX)
             && (deliveries.is_empty() || bytes < request.bytes_max)
-            && let Some(&tag) = self.ready.first()
-            && let Some(held) = self.held.get_mut(&tag)
+            && self.leased_count < self.leased_max
+            && let Some(tag) = next_of_run.take().or_else(|| self.ready.first().copied())
         {
-            let envelope = &mut held.envelope;
-            if envelope.expires_at.is_some_and(|at| at <= now.wall) {
-                self.counts.expired += 1;
-                self.remove(tag);
-                continue;
+            let Some(delivery) = self.lease(tag, lease, now) else { continue };
+            // A message that has failed before goes alone, so that it cannot use up the attempts of those behind it.
+            if self.settings.consumer.ordering == KeyOrdering::Runs && delivery.attempt == 1 {
+                next_of_run = self.next_of_run(tag);
             }
-            // A last attempt whose lease expires is never settled, so its message becomes a dead letter here.
-            if envelope.attempts >= self.settings.attempts_max {
-                if envelope.error.is_empty() {
-                    "its lease ended".clone_into(&mut envelope.error);
-                }
-                self.give_up(tag, DeadReason::AttemptsUsed, now);
-                continue;
-            }
-            self.counts.delivered += 1;
-            self.counts.redelivered += u64::from(held.deliveries > 0 || envelope.attempts > 0);
-            // An attempt is counted when it begins, so a message that crashes its consumers also runs out of attempts.
-            // The separate count of deliveries is never taken back, and makes all earlier receipts invalid.
-            envelope.attempts += 1;
-            held.deliveries = held.deliveries.wrapping_add(1);
-            bytes += held.message.stored_len() as u64;
-            deliveries.push(Delivery {
-                receipt: Receipt::from_session(self.session, tag, held.deliveries),
-                message: held.message.clone(),
-                attempt: envelope.attempts,
-                is_last_attempt: envelope.attempts >= self.settings.attempts_max,
-                lease_until: now.wall.saturating_add(lease),
-                expires_in: envelope.expires_at.map(|at| at.since(now.wall)),
-            });
-            self.set(tag, State::Leased { until: now.steady.saturating_add(lease) });
+            bytes += delivery.message.stored_len() as u64;
+            deliveries.push(delivery);
         }
         deliveries
     }
 
+    /// The message that can be leased together with `tag`, which is the last of its key's run so far.
+    fn next_of_run(&self, tag: u64) -> Option<u64> {
+        let queue = self.by_key.get(&self.held.get(&tag)?.key)?;
+        let next = *queue.tags.get(queue.leased_count)?;
+        let held = self.held.get(&next)?;
+        (held.state == State::Ready && held.envelope.attempts == 0).then_some(next)
+    }
+
+    /// Leases a message; `None` if it expires or becomes a dead letter instead.
+    fn lease(&mut self, tag: u64, duration: Duration, now: Now) -> Option<Delivery> {
+        let held = self.held.get_mut(&tag).expect("the indexes list only held messages");
+        let envelope = &mut held.envelope;
+        if envelope.expires_at.is_some_and(|at| at <= now.wall) {
+            self.counts.expired += 1;
+            self.remove(tag);
+            return None;
+        }
+        // A last attempt whose lease expires is never settled, so its message becomes a dead letter here.
+        if envelope.attempts >= self.settings.attempts_max {
+            if envelope.error.is_empty() {
+                "its lease ended".clone_into(&mut envelope.error);
+            }
+            self.give_up(tag, DeadReason::AttemptsUsed, now);
+            return None;
+        }
+        self.counts.delivered += 1;
+        self.counts.redelivered += u64::from(held.deliveries > 0 || envelope.attempts > 0);
+        // An attempt is counted when it begins, so a message that crashes its consumers also runs out of attempts.
+        // The separate count of deliveries is never taken back, and makes all earlier receipts invalid.
+        envelope.attempts += 1;
+        held.deliveries = held.deliveries.wrapping_add(1);
+        let receipt = Receipt::from_session(self.session, tag, held.deliveries);
+        held.receipt = Some(receipt);
+        let delivery = Delivery {
+            receipt,
+            message: held.message.clone(),
+            attempt: envelope.attempts,
+            is_last_attempt: envelope.attempts >= self.settings.attempts_max,
+            lease_until: now.wall.saturating_add(duration),
+            expires_in: envelope.expires_at.map(|at| at.since(now.wall)),
+        };
+        self.set(tag, State::Leased { until: now.steady.saturating_add(duration) });
+        Some(delivery)
+    }
+
     /// Applies an action, and returns the message's tag; `None` if the receipt is not that of its current lease.
     pub(crate) fn settle(&mut self, receipt: Receipt, action: Action, now: Now) -> Option<u64> {
-        let (tag, delivery) = receipt.in_session(self.session)?;
+        let tag = match receipt.in_session(self.session) {
+            Some((tag, _)) => tag,
+            None => *self.inherited_tags.get(&receipt)?,
+        };
         // A receipt stays valid after its lease has expired, until the message is delivered again. So the work of a
         // slow consumer is not repeated needlessly.
         let held = self
             .held
             .get_mut(&tag)
             .filter(|held| matches!(held.state, State::Leased { .. } | State::LeaseEnded))
-            .filter(|held| held.deliveries == delivery)?;
+            .filter(|held| held.receipt == Some(receipt))?;
         let envelope = &mut held.envelope;
         if let Action::Nack { error, .. } | Action::Postpone { error, .. } | Action::Reject { error, .. } = &action {
             envelope.error = cut(error);
@@ -284,6 +391,11 @@ impl Window {
     pub(crate) fn moved(&mut self, tag: u64, is_confirmed: bool, now: Now) {
         if !is_confirmed {
             let Some(held) = self.held.get_mut(&tag) else { return };
+            // A full queue or broker needs its consumers, so the original is delivered instead.
+            if held.is_renewing {
+                held.is_renewing = false;
+                return self.set(tag, State::Ready);
+            }
             // When the ladder fails too, the broker is down and the destination is not to blame. So the count starts again.
             held.failed_moves = if held.is_refused() { 0 } else { held.failed_moves.saturating_add(1) };
             // The ladder is tried at once. After a pause the broker might be back, and the message would wait needlessly.
@@ -297,6 +409,7 @@ impl Window {
     /// Removes the waiting messages that have expired.
     pub(crate) fn expire(&mut self, now: Now) {
         self.end_timers(now);
+        self.inherited.remove_obsolete(now.wall);
         let tags: Vec<u64> =
             self.held.iter().filter(|(_, held)| should_expire(held, now)).map(|(tag, _)| *tag).collect();
         self.counts.expired += tags.len() as u64;
@@ -315,7 +428,7 @@ impl Window {
     }
 
     pub(crate) fn has_ready(&self) -> bool {
-        !self.ready.is_empty()
+        !self.ready.is_empty() && self.leased_count < self.leased_max
     }
 
     /// When the next lease or pause ends, on the steady clock.
@@ -336,9 +449,9 @@ impl Window {
     /// Tells whether giving all messages back would forget nothing: no lease, no pause, no attempt.
     pub(crate) fn is_untouched(&self) -> bool {
         // Attempts that arrived in a header survive a redelivery. Those that were counted here exist only in memory.
-        self.held.values().all(|held| {
-            matches!(held.state, State::Ready | State::Blocked) && (held.deliveries == 0 || held.envelope.attempts == 0)
-        })
+        self.held
+            .values()
+            .all(|held| held.state == State::Ready && (held.deliveries == 0 || held.envelope.attempts == 0))
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -410,7 +523,9 @@ impl Window {
     /// Changes the state of a message, and the indexes with it.
     fn set(&mut self, tag: u64, state: State) {
         let Some(held) = self.held.get_mut(&tag) else { return };
-        match std::mem::replace(&mut held.state, state) {
+        let key = held.key;
+        let previous = std::mem::replace(&mut held.state, state);
+        match previous {
             State::Ready | State::LeaseEnded => {
                 self.ready.remove(&tag);
             }
@@ -420,10 +535,10 @@ impl Window {
             State::Leaving { at } => {
                 self.leaving.remove(&(at, tag));
             }
-            State::Blocked | State::Moving => {}
+            State::Moving => {}
         }
         match state {
-            State::Ready | State::LeaseEnded => {
+            State::Ready | State::LeaseEnded if key == 0 => {
                 self.ready.insert(tag);
             }
             State::Leased { until } | State::Pausing { until } => {
@@ -432,7 +547,28 @@ impl Window {
             State::Leaving { at } => {
                 self.leaving.insert((at, tag));
             }
-            State::Blocked | State::Moving => {}
+            State::Ready | State::LeaseEnded | State::Moving => {}
+        }
+        let begun = usize::from(matches!(state, State::Leased { .. }));
+        let ended = usize::from(matches!(previous, State::Leased { .. }));
+        self.leased_count = self.leased_count + begun - ended;
+        if let Some(queue) = self.by_key.get_mut(&key) {
+            queue.leased_count = queue.leased_count + begun - ended;
+            self.update_key(key);
+        }
+    }
+
+    /// Lets pulls take the oldest message of a key while no message of that key is leased.
+    fn update_key(&mut self, key: u64) {
+        let Some(queue) = self.by_key.get(&key) else { return };
+        let Some(&oldest) = queue.tags.front() else {
+            self.by_key.remove(&key);
+            return;
+        };
+        if queue.leased_count == 0 && matches!(self.held[&oldest].state, State::Ready | State::LeaseEnded) {
+            self.ready.insert(oldest);
+        } else {
+            self.ready.remove(&oldest);
         }
     }
 
@@ -443,18 +579,12 @@ impl Window {
         let Some(held) = self.held.remove(&tag) else { return };
         self.bytes -= HELD_BYTES + held.message.stored_len() as u64;
         self.acks.push(tag);
-        let Some(waiting) = self.by_key.get_mut(&held.key) else { return };
-        // A blocked message can expire before its turn. That releases nothing, since an older one still holds the key.
-        if waiting.front() != Some(&tag) {
-            return waiting.retain(|other| *other != tag);
+        let Some(queue) = self.by_key.get_mut(&held.key) else { return };
+        // It is usually the first. A later one can expire, or be settled ahead of its run.
+        if let Some(index) = queue.tags.iter().position(|other| *other == tag) {
+            queue.tags.remove(index);
         }
-        waiting.pop_front();
-        match waiting.front().copied() {
-            Some(next) => self.set(next, State::Ready),
-            None => {
-                self.by_key.remove(&held.key);
-            }
-        }
+        self.update_key(held.key);
     }
 }
 

@@ -252,6 +252,7 @@ fn read_subscription_settings(body: &mut Reader<'_>) -> Option<SubscriptionSetti
         dead_kept_for: Duration::from_nanos(body.u64()?),
         dead_bytes_max: body.u64()?,
         note: body.text()?.to_owned(),
+        consumer: crate::settings::ConsumerSettings::default(),
         filter: if body.0.is_empty() { None } else { Some(Filter::read(body)?) },
     })
 }

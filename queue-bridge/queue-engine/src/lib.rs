@@ -61,7 +61,7 @@ pub use opening::{EngineContext, OpenReport, OpenedEngine, open};
 pub use publish::{PublishOutcome, Verdicts, WhenPublished};
 pub use pull::{Delivery, PullBatch, PullRequest, SubscriptionNumber};
 pub use receipt::Receipt;
-pub use settings::{EngineSettings, Overflow, SubscriptionSettings, TopicSettings};
+pub use settings::{ConsumerSettings, EngineSettings, KeyOrdering, Overflow, SubscriptionSettings, TopicSettings};
 pub use settle::{Action, SettleOutcome};
 pub use subscription::{DeadExpired, SubscriptionCounts};
 pub use topic::TopicCounts;

@@ -83,6 +83,35 @@ pub struct SubscriptionSettings {
     pub dead_bytes_max: u64,
     /// A note that the API stores here; the engine does not read it.
     pub note: String,
+    /// How it consumes from a broker. The embedded queue supports only the defaults, and does not store them.
+    pub consumer: ConsumerSettings,
+}
+
+/// How a subscription consumes from a broker.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ConsumerSettings {
+    /// What ordering keys mean to it.
+    pub ordering: KeyOrdering,
+    /// How many messages may be leased at once; `None` for the replica's prefetch.
+    pub in_flight_max: Option<u16>,
+    /// Memory for its fetched messages; `None` for the default.
+    pub in_flight_bytes_max: Option<u64>,
+    /// The name of its Kafka group or RabbitMQ queue; `None` to derive it from the subscription's name.
+    pub source: Option<String>,
+    /// The keys with which its RabbitMQ queue is bound; empty for all messages, or for the bindings of an existing queue.
+    pub binding_keys: Vec<String>,
+}
+
+/// How messages that share an ordering key are leased.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum KeyOrdering {
+    /// One at a time, in order.
+    #[default]
+    Single,
+    /// One pull takes several in order. The next pull gets none of that key until all their leases have ended.
+    Runs,
+    /// Like messages without a key.
+    Ignored,
 }
 
 impl Default for SubscriptionSettings {
@@ -96,6 +125,7 @@ impl Default for SubscriptionSettings {
             dead_kept_for: Duration::from_secs(30 * 86_400),
             dead_bytes_max: GIB,
             note: String::new(),
+            consumer: ConsumerSettings::default(),
         }
     }
 }

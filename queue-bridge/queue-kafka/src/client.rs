@@ -3,6 +3,8 @@
 //! Beside a topic, each subscription has two of its own: one for retries and redriven messages, which its group reads too, and
 //! a compacted one for dead letters.
 
+mod admin;
+mod audit;
 mod clients;
 mod consumer;
 mod dead_letters;
@@ -10,52 +12,76 @@ mod logs;
 mod offsets;
 mod records;
 mod topics;
+mod verify;
 
 pub(crate) use clients::check_properties;
 
+use crate::layout::{Purpose, dead_topic, queue_topics, waiting_topic};
 use crate::settings::KafkaSettings;
 use async_trait::async_trait;
+use audit::Audit;
 use clients::{Clients, KIND, Producers};
 use parking_lot::Mutex;
 use queue_backend::{BackendError, BackendKind};
-use queue_broker::names::internal;
-use queue_broker::{Broker, DeadLetterScan, Destination, Log, LogReader, OutgoingMessage, Queue, QueueCounts, Session};
+use queue_broker::{
+    Broker, BrokerContext, Check, DeadLetterScan, Destination, Installation, Log, LogReader, OutgoingMessage, Queue,
+    QueueCounts, Session, Workload,
+};
 use queue_engine::{NewMessage, QueueError, TopicPosition};
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
-use topics::{Purpose, Topics};
+use std::time::Duration;
+use topics::Topics;
+
+type SharedAudit = Arc<Mutex<Audit>>;
 
 /// The clients of one replica.
 pub(crate) struct Kafka {
     clients: Clients,
     producers: Producers,
-    topics: Topics,
+    topics: Arc<Topics>,
+    /// By the names of their queues, each with the generation that it is of.
+    audits: Mutex<HashMap<String, (u32, SharedAudit)>>,
     /// The positions of the running sessions, by their queues.
     running: Mutex<HashMap<String, Weak<Mutex<offsets::Positions>>>>,
     dead_indexes: Mutex<HashMap<String, Arc<Mutex<dead_letters::Index>>>>,
 }
 
 impl Kafka {
-    pub(crate) fn new(settings: KafkaSettings) -> Result<Kafka, String> {
-        let clients = Clients::new(settings);
+    pub(crate) fn new(settings: KafkaSettings, context: BrokerContext) -> Result<Kafka, String> {
+        let clients = Clients::new(settings, context);
         let producers = clients.producers()?;
-        let topics = Topics::new(clients.clone(), producers.control.get());
-        Ok(Kafka { clients, producers, topics, running: Mutex::default(), dead_indexes: Mutex::default() })
+        let topics = Arc::new(Topics::new(clients.clone(), producers.control.get()));
+        Ok(Kafka {
+            clients,
+            producers,
+            topics,
+            audits: Mutex::default(),
+            running: Mutex::default(),
+            dead_indexes: Mutex::default(),
+        })
     }
-}
 
-/// The topic that holds the messages for one queue alone: a subscription's retries, or a delay step.
-fn own_topic(queue: &str) -> String {
-    if queue.starts_with(queue_broker::names::INTERNAL_PREFIX) { queue.to_owned() } else { internal("retry", queue) }
-}
+    fn installation(&self) -> &Installation {
+        &self.clients.context.installation
+    }
 
-fn dead_topic(queue: &str) -> String {
-    internal("dead", queue)
-}
+    /// The topics that a queue's group reads.
+    fn read_topics(&self, queue: &Queue) -> Vec<String> {
+        queue.topic.iter().cloned().chain([waiting_topic(self.installation(), &queue.name)]).collect()
+    }
 
-/// The topics that a queue's group reads.
-fn read_topics(queue: &Queue) -> Vec<String> {
-    queue.topic.iter().cloned().chain([own_topic(&queue.name)]).collect()
+    fn audit(&self, queue: &Queue) -> SharedAudit {
+        let mut audits = self.audits.lock();
+        if let Some((generation, audit)) = audits.get(&queue.name)
+            && *generation == queue.generation
+        {
+            return audit.clone();
+        }
+        let audit = Arc::new(Mutex::new(Audit::new(queue.name.clone(), self.clients.context.losses.clone())));
+        audits.insert(queue.name.clone(), (queue.generation, audit.clone()));
+        audit
+    }
 }
 
 #[async_trait]
@@ -64,12 +90,16 @@ impl Broker for Kafka {
         KIND
     }
 
+    async fn has_topic(&self, topic: &str) -> Result<bool, BackendError> {
+        Ok(self.topics.describe(topic).await?.is_some())
+    }
+
     async fn create_topic(&self, topic: &str) -> Result<(), BackendError> {
-        self.topics.ensure(&[(topic, Purpose::Messages)]).await
+        self.topics.ensure(topic, Purpose::Messages).await
     }
 
     async fn delete_topic(&self, topic: &str) -> Result<(), BackendError> {
-        self.topics.delete(&[topic]).await
+        self.topics.delete(topic).await
     }
 
     async fn topic_size(&self, topic: &str) -> Result<u64, BackendError> {
@@ -86,31 +116,57 @@ impl Broker for Kafka {
         }
     }
 
-    async fn check_size(&self, topic: &str, bytes: u64) -> Result<(), BackendError> {
-        self.topics.check_size(topic, bytes).await
+    async fn check_delayed(&self, topic: &str, message: &NewMessage) -> Result<(), BackendError> {
+        self.check_message(topic, message).await
+    }
+
+    async fn plan_queue(&self, queue: &mut Queue) -> Result<(), BackendError> {
+        for (topic, purpose) in queue_topics(self.installation(), queue) {
+            self.check_internal(&topic, purpose).await?;
+        }
+        let Some(topic) = &queue.topic else { return Ok(()) };
+        self.check_topic(topic, &[verify::READ]).await?;
+        self.check_group(&self.installation().source(queue)).await
     }
 
     async fn create_queue(&self, queue: &Queue) -> Result<(), BackendError> {
-        let internal_topic = own_topic(&queue.name);
-        let dead = dead_topic(&queue.name);
-        match &queue.topic {
-            Some(topic) => {
-                self.topics
-                    .ensure(&[
-                        (topic, Purpose::Messages),
-                        (&internal_topic, Purpose::Waiting),
-                        (&dead, Purpose::Compacted),
-                    ])
-                    .await
-            }
-            None => self.topics.ensure(&[(&internal_topic, Purpose::Waiting)]).await,
+        self.restore_queue(queue).await?;
+        basics::ignore_error(offsets::commit_beginning(self, queue).await, "the group has members, which commit");
+        Ok(())
+    }
+
+    async fn restore_queue(&self, queue: &Queue) -> Result<(), BackendError> {
+        let mut topics = queue_topics(self.installation(), queue);
+        if self.clients.context.creates_on_use {
+            topics.extend(queue.topic.clone().map(|topic| (topic, Purpose::Messages)));
         }
+        let creations = topics.iter().map(|(topic, purpose)| self.topics.ensure(topic, *purpose));
+        futures_util::future::try_join_all(creations).await.map(drop)
+    }
+
+    async fn check_deletion(&self, queue: &Queue) -> Result<(), BackendError> {
+        for (topic, _) in queue_topics(self.installation(), queue) {
+            let rules = self.topics.rules(&topic, Duration::ZERO).await?;
+            if let Err(error) = verify::require(&topic, &rules, &[verify::DELETE]) {
+                let advice = "to leave it at the broker, delete the subscription with ?forget=true";
+                return Err(KIND.unavailable(format!("{}; {advice}", error.reason())));
+            }
+        }
+        Ok(())
     }
 
     async fn delete_queue(&self, queue: &Queue) -> Result<(), BackendError> {
-        self.topics.delete_group(&queue.name).await?;
         self.dead_indexes.lock().remove(&queue.name);
-        self.topics.delete(&[&own_topic(&queue.name), &dead_topic(&queue.name)]).await
+        self.audits.lock().remove(&queue.name);
+        // A cluster can forbid the deletion of all topics, and the group must then keep its offsets.
+        for (topic, _) in queue_topics(self.installation(), queue) {
+            self.topics.delete(&topic).await?;
+        }
+        // A named group may have other topics, or go back to its native consumers.
+        if queue.source.is_some() {
+            return Ok(());
+        }
+        self.topics.delete_group(&self.installation().source(queue)).await
     }
 
     async fn seek(&self, queue: &Queue, to: TopicPosition) -> Result<(), BackendError> {
@@ -126,18 +182,19 @@ impl Broker for Kafka {
     async fn publish(&self, to: &Destination, messages: &[OutgoingMessage<'_>]) -> Vec<Result<(), BackendError>> {
         let (topic, purpose) = match to {
             Destination::Topic(topic) => (topic.clone(), Purpose::Messages),
-            Destination::Queue(queue) => (own_topic(queue), Purpose::Waiting),
-            Destination::DeadLetters(queue) => (dead_topic(queue), Purpose::Compacted),
+            Destination::Queue(queue) => (waiting_topic(self.installation(), queue), Purpose::Waiting),
+            Destination::DeadLetters(queue) => (dead_topic(self.installation(), queue), Purpose::Compacted),
         };
-        let send = || records::publish(&self.producers, &topic, purpose, messages);
-        let outcomes = match send().await {
-            // An operator has deleted it.
-            outcomes if outcomes.iter().all(records::lacks_topic) && !outcomes.is_empty() => {
-                if self.topics.ensure(&[(&topic, purpose)]).await.is_ok() { send().await } else { outcomes }
-            }
-            outcomes => outcomes,
-        };
-        outcomes.into_iter().map(|outcome| outcome.map_err(|error| self.clients.write_failed(&error))).collect()
+        let outcomes = records::publish(self, &topic, purpose, messages).await;
+        outcomes
+            .into_iter()
+            .map(|outcome| {
+                if records::lacks_topic(&outcome) {
+                    return Err(QueueError::NoTopic(topic.clone()).into());
+                }
+                outcome.map_err(|error| self.clients.write_failed(&error))
+            })
+            .collect()
     }
 
     async fn consume(&self, session: &Session) -> Result<(), BackendError> {
@@ -146,6 +203,14 @@ impl Broker for Kafka {
 
     async fn scan_dead_letters(&self, queue: &Queue) -> Result<Box<dyn DeadLetterScan>, BackendError> {
         Ok(Box::new(dead_letters::Scan::begin(self, queue).await?))
+    }
+
+    async fn has_catalogue(&self) -> Result<bool, BackendError> {
+        self.has_topic(&Log::Catalogue.name(self.installation())).await
+    }
+
+    async fn verify(&self, workload: &Workload) -> Vec<Check> {
+        self.verify_workload(workload).await
     }
 
     async fn append(&self, log: Log, key: &str, value: &[u8]) -> Result<(), BackendError> {

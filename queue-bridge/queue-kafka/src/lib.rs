@@ -8,11 +8,16 @@
 
 #[cfg(feature = "client")]
 mod client;
+mod layout;
 #[cfg(any(feature = "client", test))]
 mod progress;
 mod settings;
+mod setup;
+#[cfg(any(feature = "client", test))]
+mod shares;
 
 pub use settings::{KafkaSettings, SettingsError};
+pub use setup::setup_commands;
 // rdkafka turns on this crate's default features. With them in every build, the feature `kafka` changes only the queue-bridge,
 // and switching it does not recompile the collector.
 use zstd_sys as _;

@@ -1,7 +1,7 @@
 //! How to reach a cluster: its URL, and properties of librdkafka.
 
 use percent_encoding::percent_decode_str;
-use queue_broker::Broker;
+use queue_broker::{Broker, BrokerContext};
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
@@ -27,7 +27,6 @@ const FIXED_PROPERTIES: [&str; 12] = [
 #[derive(Clone)]
 pub struct KafkaSettings {
     brokers: Vec<(String, u16)>,
-    #[cfg_attr(not(any(feature = "client", test)), expect(dead_code, reason = "only the client reads them"))]
     pub(crate) properties: BTreeMap<String, String>,
     /// Of the topics that the queue-bridge creates for publishers; `None` for the broker's `num.partitions`.
     pub partitions: Option<u16>,
@@ -105,13 +104,19 @@ impl KafkaSettings {
         self.brokers.iter().map(|(host, port)| (host.trim_matches(['[', ']']).to_owned(), *port)).collect()
     }
 
+    /// The user that signs in with SASL.
+    pub fn user(&self) -> Option<&str> {
+        self.properties.get("sasl.username").map(String::as_str)
+    }
+
     /// Creates the clients, which connect in the background.
     ///
     /// # Errors
     /// When the properties do not go together, or a file that they name cannot be read.
-    pub fn connect(self) -> Result<Arc<dyn Broker>, SettingsError> {
+    #[cfg_attr(not(feature = "client"), expect(unused_variables, reason = "only the client needs the context"))]
+    pub fn connect(self, context: BrokerContext) -> Result<Arc<dyn Broker>, SettingsError> {
         #[cfg(feature = "client")]
-        return Ok(Arc::new(crate::client::Kafka::new(self).map_err(SettingsError::Client)?));
+        return Ok(Arc::new(crate::client::Kafka::new(self, context).map_err(SettingsError::Client)?));
         #[cfg(not(feature = "client"))]
         Err(SettingsError::NoClient)
     }

@@ -6,26 +6,41 @@
 
 mod consumer;
 mod dead_letters;
+mod deliveries;
 mod layout;
 mod link;
 mod logs;
 mod publisher;
+mod stream;
+mod verify;
 
 use crate::connection::Endpoints;
 use crate::properties::ROUTING_KEY;
-use crate::topology::{message_count, purge_queue};
+use crate::topology::{Binding, delete_exchange, has_exchange, message_count, purge_queue};
 use async_trait::async_trait;
 use basics::KIB;
+use dead_letters::DeadLetters;
+use futures_util::future::try_join_all;
+use layout::{Absence, Declarer, Layout};
 use link::Link;
+use parking_lot::Mutex;
 use publisher::Publisher;
 use queue_backend::{BackendError, BackendKind, Capability};
-use queue_broker::{Broker, DeadLetterScan, Destination, Log, LogReader, OutgoingMessage, Queue, QueueCounts, Session};
+use queue_broker::{
+    Broker, BrokerContext, Check, DeadLetterScan, Destination, Log, LogReader, OutgoingMessage, Queue, QueueCounts,
+    Session, Workload,
+};
 use queue_engine::{NewMessage, QueueError, TopicPosition};
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 /// The longest short string of AMQP.
 const SHORT_BYTES_MAX: usize = 255;
 /// All headers share one frame of 128 KiB, and a dead letter's need room there too.
 const HEADERS_BYTES_MAX: u64 = 120 * KIB;
+/// How long a verified permission is taken for granted.
+const PERMISSION_AGE_MAX: Duration = Duration::from_secs(5);
 
 /// The clients of one replica.
 pub struct RabbitMq {
@@ -34,22 +49,26 @@ pub struct RabbitMq {
     admin: Link,
     messages: Publisher,
     /// For the logs, whose records must not wait behind large messages.
-    control: Publisher,
+    control: Arc<Publisher>,
+    layout: Layout,
+    /// By the names of their streams.
+    dead_indexes: Mutex<HashMap<String, Arc<Mutex<dead_letters::Index>>>>,
+    /// When the permission to publish to a topic was last verified.
+    writable_topics: Mutex<HashMap<String, Instant>>,
 }
 
 impl RabbitMq {
     /// Connects at the first call.
-    pub fn new(endpoints: Endpoints) -> RabbitMq {
+    pub fn new(endpoints: Endpoints, context: BrokerContext) -> RabbitMq {
         RabbitMq {
             admin: Link::new(endpoints.clone(), "admin"),
             messages: Publisher::new(Link::new(endpoints.clone(), "publisher")),
-            control: Publisher::new(Link::new(endpoints.clone(), "control")),
+            control: Arc::new(Publisher::new(Link::new(endpoints.clone(), "control"))),
+            layout: Layout::new(context),
+            dead_indexes: Mutex::default(),
+            writable_topics: Mutex::default(),
             endpoints,
         }
-    }
-
-    async fn count(&self, queue: &str) -> Result<u64, BackendError> {
-        Ok(self.admin.run(async |connection| message_count(connection, queue).await).await?.unwrap_or(0))
     }
 }
 
@@ -72,17 +91,53 @@ impl Broker for RabbitMq {
         self.control.link.is_blocked()
     }
 
+    async fn has_topic(&self, topic: &str) -> Result<bool, BackendError> {
+        self.admin.run(async |connection| has_exchange(connection, topic).await).await
+    }
+
     async fn create_topic(&self, topic: &str) -> Result<(), BackendError> {
         refuse_reserved(topic)?;
-        self.admin.run(async |connection| layout::ensure_topic(connection, topic).await).await
+        self.admin.run(async |connection| layout::ensure_exchange(connection, topic).await).await?;
+        self.admin.run(async |connection| self.layout.ensure_unrouted(connection, topic).await).await
+    }
+
+    async fn connect_topic(&self, topic: &str, queues: &[Queue]) -> Result<(), BackendError> {
+        self.check_write(topic).await?;
+        // The sentinel lets other replicas publish, so it follows the bindings. Those are then made once more, in case the
+        // exchange was replaced in between.
+        try_join_all(queues.iter().map(|queue| self.restore_queue(queue))).await?;
+        self.admin.run(async |connection| self.layout.declare_sentinel(connection, topic).await).await?;
+        try_join_all(queues.iter().map(|queue| self.bind_queue(queue, queue))).await.map(drop)
     }
 
     async fn delete_topic(&self, topic: &str) -> Result<(), BackendError> {
-        self.admin.run(async |connection| layout::delete_topic(connection, topic).await).await
+        if topic.starts_with("amq.") {
+            return Ok(());
+        }
+        self.admin.run(async |connection| delete_exchange(connection, topic).await).await
+    }
+
+    async fn release_topic(&self, topic: &str) -> Result<(), BackendError> {
+        self.admin.run(async |connection| self.layout.release_topic(connection, topic).await).await
+    }
+
+    fn forget_topic(&self, topic: &str) {
+        self.layout.forget_unrouted(topic);
     }
 
     async fn topic_size(&self, topic: &str) -> Result<u64, BackendError> {
-        self.count(&layout::unrouted(topic)).await
+        Ok(self.admin.run(async |connection| self.layout.count_unrouted(connection, topic).await).await?.unwrap_or(0))
+    }
+
+    async fn check_delayed(&self, topic: &str, _: &NewMessage) -> Result<(), BackendError> {
+        if self.writable_topics.lock().get(topic).is_some_and(|at| at.elapsed() < PERMISSION_AGE_MAX) {
+            return Ok(());
+        }
+        self.check_write(topic).await?;
+        let mut topics = self.writable_topics.lock();
+        topics.retain(|_, at| at.elapsed() < PERMISSION_AGE_MAX);
+        topics.insert(topic.to_owned(), Instant::now());
+        Ok(())
     }
 
     fn check(&self, message: &NewMessage) -> Result<(), BackendError> {
@@ -111,28 +166,55 @@ impl Broker for RabbitMq {
     }
 
     async fn plan_queue(&self, queue: &mut Queue) -> Result<(), BackendError> {
-        let (name, Some(topic)) = (queue.name.as_str(), queue.topic.as_deref()) else { return Ok(()) };
+        let Some(topic) = queue.topic.clone() else { return Ok(()) };
+        refuse_reserved(&topic)?;
         // The queues of the topic `amq` have such names too.
-        refuse_reserved(name)?;
-        if self.admin.run(async |connection| layout::is_foreign(connection, name).await).await? {
-            // Its own bindings decide what it gets.
+        refuse_reserved(&self.layout.source(queue))?;
+        self.check_consumption(queue).await?;
+        let declarer = self.admin.run(async |connection| self.layout.declarer(connection, queue).await).await?;
+        queue.is_managed = declarer != Some(Declarer::AnotherProgram);
+        if !queue.is_managed || !queue.binding_keys.is_empty() {
+            // Its bindings decide what it gets.
             queue.takes_backlog = false;
-        } else if self.admin.run(async |connection| layout::is_direct(connection, topic).await).await? {
-            return Err(QueueError::Invalid(format!(
-                "{topic} is a direct exchange, so no binding gets all its messages; declare the queue {name} and bind it to \
-                 the routing keys that you need, then subscribe again"
-            ))
-            .into());
+        } else if self.admin.run(async |connection| layout::is_direct(connection, &topic).await).await? {
+            let message =
+                format!("{topic} is a direct exchange, so no binding gets all its messages; set binding_keys");
+            return Err(QueueError::Invalid(message).into());
         }
         Ok(())
     }
 
     async fn create_queue(&self, queue: &Queue) -> Result<(), BackendError> {
-        self.admin.run(async |connection| layout::ensure_subscription(connection, queue).await).await.map(drop)
+        self.admin
+            .run(async |connection| self.layout.ensure_queue(connection, queue, Absence::Expected).await)
+            .await
+            .map(drop)
+    }
+
+    async fn restore_queue(&self, queue: &Queue) -> Result<(), BackendError> {
+        self.admin
+            .run(async |connection| self.layout.ensure_queue(connection, queue, Absence::Loss).await)
+            .await
+            .map(drop)
+    }
+
+    async fn bind_queue(&self, queue: &Queue, previous: &Queue) -> Result<(), BackendError> {
+        self.admin.run(async |connection| self.layout.bind(connection, queue, previous).await).await
+    }
+
+    async fn check_deletion(&self, queue: &Queue) -> Result<(), BackendError> {
+        self.admin.run(async |connection| self.layout.check_deletion(connection, queue).await).await
     }
 
     async fn delete_queue(&self, queue: &Queue) -> Result<(), BackendError> {
-        self.admin.run(async |connection| layout::delete_subscription(connection, queue).await).await
+        self.dead_indexes.lock().remove(&self.layout.dead_letters(&queue.name));
+        self.admin.run(async |connection| self.layout.delete_subscription(connection, queue).await).await
+    }
+
+    async fn release_queue(&self, queue: &Queue) -> Result<(), BackendError> {
+        let binding =
+            Binding { source: &self.layout.router, destination: &self.layout.source(queue), key: &queue.name };
+        self.admin.run(async |connection| binding.unbind_queue(connection).await).await
     }
 
     async fn seek(&self, _: &Queue, _: TopicPosition) -> Result<(), BackendError> {
@@ -140,19 +222,20 @@ impl Broker for RabbitMq {
     }
 
     async fn purge(&self, queue: &Queue) -> Result<(), BackendError> {
-        let backlog = if queue.takes_backlog { queue.topic.as_deref().map(layout::unrouted) } else { None };
-        for name in backlog.iter().chain([&queue.name]) {
-            self.admin.run(async |connection| purge_queue(connection, name).await).await?;
+        for name in self.layout.backlog(queue).into_iter().chain([self.layout.source(queue)]) {
+            self.admin.run(async |connection| purge_queue(connection, &name).await).await?;
         }
         Ok(())
     }
 
     async fn counts(&self, queue: &Queue) -> Result<QueueCounts, BackendError> {
-        let mut counts = QueueCounts { waiting: self.count(&queue.name).await?, dead: 0 };
+        let name = self.layout.source(queue);
+        let mut counts = QueueCounts::default();
         if let Some(topic) = &queue.topic {
-            counts.dead = self.count(&layout::dead_letters(&queue.name)).await?;
-            counts.waiting += if queue.takes_backlog { self.topic_size(topic).await? } else { 0 };
+            counts.dead = DeadLetters::for_queue(self, queue).await?.count(self).await?;
+            counts.waiting = if queue.takes_backlog { self.topic_size(topic).await? } else { 0 };
         }
+        counts.waiting += self.admin.run(async |connection| self.layout.count(connection, &name).await).await?;
         Ok(counts)
     }
 
@@ -165,15 +248,32 @@ impl Broker for RabbitMq {
     }
 
     async fn scan_dead_letters(&self, queue: &Queue) -> Result<Box<dyn DeadLetterScan>, BackendError> {
-        Ok(Box::new(dead_letters::Scan::begin(&self.endpoints, layout::dead_letters(&queue.name)).await?))
+        DeadLetters::for_queue(self, queue).await?.scan(self).await
+    }
+
+    async fn scan_evicted(&self) -> Result<Option<Box<dyn DeadLetterScan>>, BackendError> {
+        let evicted = DeadLetters::new(self, self.layout.evicted.clone(), 0);
+        if evicted.count(self).await? == 0 {
+            return Ok(None);
+        }
+        evicted.scan(self).await.map(Some)
+    }
+
+    async fn has_catalogue(&self) -> Result<bool, BackendError> {
+        let name = Log::Catalogue.name(&self.layout.context.installation);
+        Ok(self.admin.run(async |connection| message_count(connection, &name).await).await?.is_some())
+    }
+
+    async fn verify(&self, workload: &Workload) -> Vec<Check> {
+        self.verify_workload(workload).await
     }
 
     async fn append(&self, log: Log, _key: &str, value: &[u8]) -> Result<(), BackendError> {
-        logs::append(&self.control, log, value).await
+        logs::append(self, log, value).await
     }
 
     async fn follow(&self, log: Log) -> Result<Box<dyn LogReader>, BackendError> {
-        Ok(Box::new(logs::Reader::begin(&self.endpoints, log).await?))
+        Ok(Box::new(logs::Reader::begin(self, log).await?))
     }
 
     async fn close(&self) {

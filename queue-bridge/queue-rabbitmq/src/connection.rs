@@ -80,6 +80,11 @@ impl Endpoints {
         self.nodes.iter().map(|node| (node.authority.host.clone(), node.authority.port)).collect()
     }
 
+    /// The user that signs in.
+    pub fn user(&self) -> &str {
+        &self.current().0.authority.userinfo.username
+    }
+
     /// The node that accepted the last connection, and the authorities to trust.
     pub(crate) fn current(&self) -> (&AMQPUri, Option<&str>) {
         (&self.nodes[self.preferred.load(Ordering::Relaxed)], self.authorities.as_deref())

@@ -12,8 +12,10 @@ mod connection;
 mod error;
 pub mod properties;
 mod raw_client;
+mod setup;
 mod topology;
 mod unreadable;
 
 pub use broker::RabbitMq;
 pub use connection::{Endpoints, UrlError};
+pub use setup::setup_commands;

@@ -231,11 +231,13 @@ pub(crate) fn message_properties(message: PropertySource<'_>) -> BasicProperties
     if let Some(millis) = expiration {
         properties = properties.with_expiration(ShortString::truncated(millis.to_string()));
     }
+    // With the property, a message would overtake earlier ones of its key. So its priority stays a header.
+    let is_ordered = message.headers.iter().any(|(name, _)| name == ORDERING_KEY);
     let mut table = FieldTable::default();
     for (name, value) in message.headers {
         if let HeaderValue::Text(text) = &value {
             match (name.as_str(), text.parse(), text.parse()) {
-                (PRIORITY, Ok(priority), _) => {
+                (PRIORITY, Ok(priority), _) if !is_ordered => {
                     properties = properties.with_priority(priority);
                     continue;
                 }

@@ -27,9 +27,11 @@ const DELIVER: Method = [0, 60, 0, 60];
 const ACK: Method = [0, 60, 0, 80];
 const METHOD_FRAME: u8 = 1;
 const FRAME_END: u8 = 0xce;
+/// The length and name of the field for a stream's offset, and its type. Eight bytes follow.
+const OFFSET_FIELD: &[u8] = b"\x0fx-stream-offsetl";
 const CONSUMER_TAG: &str = "raw";
 /// A consumer that gets nothing for this long has all that the broker gives it.
-const QUIET: Duration = Duration::from_secs(1);
+pub(super) const QUIET: Duration = Duration::from_secs(1);
 
 /// A connection with channel 1 open, without heartbeats.
 pub(super) struct RawClient(TcpStream);
@@ -40,6 +42,15 @@ pub(super) struct RawMessage {
     pub(super) method: Vec<u8>,
     pub(super) properties: Vec<u8>,
     pub(super) payload: Vec<u8>,
+}
+
+impl RawMessage {
+    /// Finds the offset of a stream's record without parsing its properties.
+    pub(super) fn stream_offset(&self) -> io::Result<u64> {
+        let index = self.properties.windows(OFFSET_FIELD.len()).position(|bytes| bytes == OFFSET_FIELD);
+        let index = index.ok_or_else(|| io::Error::other("a record of a stream has no offset"))?;
+        field(&self.properties, index + OFFSET_FIELD.len()).map(u64::from_be_bytes)
+    }
 }
 
 impl RawClient {
@@ -66,17 +77,18 @@ impl RawClient {
         Ok(client)
     }
 
-    /// Starts a consumer. A queue with a single active consumer refuses `basic.get`.
-    pub(super) fn consume(&mut self, queue: &str, prefetch: u16) -> io::Result<()> {
+    /// Starts a consumer. A queue with a single active consumer refuses `basic.get`. A stream needs an `offset`.
+    pub(super) fn consume(&mut self, queue: &str, prefetch: u16, offset: Option<u64>) -> io::Result<()> {
+        let arguments = offset.map(|offset| [OFFSET_FIELD, &offset.to_be_bytes()].concat()).unwrap_or_default();
         self.send(1, &[&QOS, &[0; 4], &prefetch.to_be_bytes(), &[0]])?;
         self.receive(&[QOS_OK])?;
-        self.send(1, &[&CONSUME, &[0, 0], &short(queue)?, &short(CONSUMER_TAG)?, &[0], &long(&[])?])?;
+        self.send(1, &[&CONSUME, &[0, 0], &short(queue)?, &short(CONSUMER_TAG)?, &[0], &long(&arguments)?])?;
         self.receive(&[CONSUME_OK]).map(drop)
     }
 
     /// The consumer's next message; `None` when the broker sends no more.
-    pub(super) fn delivery(&mut self) -> io::Result<Option<RawMessage>> {
-        self.0.set_read_timeout(Some(QUIET))?;
+    pub(super) fn delivery(&mut self, wait: Duration) -> io::Result<Option<RawMessage>> {
+        self.0.set_read_timeout(Some(wait))?;
         let method = self.receive(&[DELIVER]);
         self.0.set_read_timeout(Some(BROKER_DEADLINE))?;
         match method {

@@ -1,10 +1,13 @@
-//! Queues and exchanges of the broker: declared when they are missing, verified when they are there.
+//! Single operations on queues, exchanges and bindings. Each has a channel of its own, since a refusal closes it.
 
 use crate::connection::within;
 use crate::error::{NOT_FOUND, RabbitError};
-use lapin::options::{ExchangeDeclareOptions, QueueDeclareOptions, QueuePurgeOptions};
+use lapin::options::{
+    ExchangeDeclareOptions, ExchangeDeleteOptions, ExchangeUnbindOptions, QueueBindOptions, QueueDeclareOptions,
+    QueueDeleteOptions, QueuePurgeOptions,
+};
 use lapin::types::{AMQPValue, FieldTable};
-use lapin::{Connection, ExchangeKind};
+use lapin::{Channel, Connection, ExchangeKind};
 use std::time::Duration;
 
 /// How often a message may be redelivered before the broker drops it: effectively unlimited. RabbitMQ 4 defaults to 20,
@@ -15,12 +18,6 @@ const DELIVERY_LIMIT: i32 = i32::MAX;
 /// before that, it restarts without the messages that it confirmed.
 pub(crate) const REST: Duration = Duration::from_secs(2);
 
-/// Ensures that a queue exists. An existing one keeps its arguments; a new one is a quorum queue, which confirms a
-/// message only after it is on disk.
-pub(crate) async fn ensure_queue(connection: &Connection, name: &str) -> Result<(), RabbitError> {
-    ensure_queue_with(connection, name, FieldTable::default()).await
-}
-
 /// Counts the messages that wait in a queue; `None` when there is no such queue.
 pub(crate) async fn message_count(connection: &Connection, name: &str) -> Result<Option<u64>, RabbitError> {
     Ok(look_up(connection, name).await?.map(|queue| queue.message_count().into()))
@@ -28,7 +25,7 @@ pub(crate) async fn message_count(connection: &Connection, name: &str) -> Result
 
 /// Drops the messages that wait in a queue, if there is such a queue.
 pub(crate) async fn purge_queue(connection: &Connection, name: &str) -> Result<(), RabbitError> {
-    let channel = within("open a channel", connection.create_channel()).await?;
+    let channel = open_channel(connection).await?;
     match within("purge the queue", channel.queue_purge(name.into(), QueuePurgeOptions::default())).await {
         Err(error) if error.reply_code() != Some(NOT_FOUND) => Err(error),
         Ok(_) | Err(_) => Ok(()),
@@ -37,8 +34,7 @@ pub(crate) async fn purge_queue(connection: &Connection, name: &str) -> Result<(
 
 /// Reads the counts of a queue; `None` when there is no such queue.
 pub(crate) async fn look_up(connection: &Connection, name: &str) -> Result<Option<lapin::Queue>, RabbitError> {
-    // On a channel of its own, since a refusal closes it.
-    let channel = within("open a channel", connection.create_channel()).await?;
+    let channel = open_channel(connection).await?;
     let passive = QueueDeclareOptions { passive: true, ..QueueDeclareOptions::default() };
     match within("look up the queue", channel.queue_declare(name.into(), passive, FieldTable::default())).await {
         Ok(queue) => Ok(Some(queue)),
@@ -47,37 +43,109 @@ pub(crate) async fn look_up(connection: &Connection, name: &str) -> Result<Optio
     }
 }
 
-/// Like [`ensure_queue`], with further arguments for a new queue.
-pub(crate) async fn ensure_queue_with(
-    connection: &Connection,
-    name: &str,
-    arguments: FieldTable,
-) -> Result<(), RabbitError> {
-    if message_count(connection, name).await?.is_some() {
-        return Ok(());
-    }
-    declare_quorum_queue(connection, name, arguments).await?;
-    tokio::time::sleep(REST).await;
-    Ok(())
-}
-
 /// Declares a quorum queue. Fails if a queue of this name has other arguments.
 pub(crate) async fn declare_quorum_queue(
     connection: &Connection,
     name: &str,
     mut arguments: FieldTable,
 ) -> Result<(), RabbitError> {
-    let channel = within("open a channel", connection.create_channel()).await?;
+    let channel = open_channel(connection).await?;
     arguments.insert("x-queue-type".into(), AMQPValue::LongString("quorum".into()));
     arguments.insert("x-delivery-limit".into(), AMQPValue::LongInt(DELIVERY_LIMIT));
     let durable = QueueDeclareOptions { durable: true, ..QueueDeclareOptions::default() };
     within("declare the queue", channel.queue_declare(name.into(), durable, arguments)).await.map(drop)
 }
 
-/// Verifies that an exchange exists.
-pub(crate) async fn verify_exchange(connection: &Connection, name: &str) -> Result<(), RabbitError> {
-    let channel = within("open a channel", connection.create_channel()).await?;
+/// Declares a stream. Fails if a queue of this name has other arguments.
+pub(crate) async fn declare_stream(
+    connection: &Connection,
+    name: &str,
+    mut arguments: FieldTable,
+) -> Result<(), RabbitError> {
+    let channel = open_channel(connection).await?;
+    arguments.insert("x-queue-type".into(), AMQPValue::LongString("stream".into()));
+    let durable = QueueDeclareOptions { durable: true, ..QueueDeclareOptions::default() };
+    within("declare the stream", channel.queue_declare(name.into(), durable, arguments)).await.map(drop)
+}
+
+pub(crate) async fn delete_queue(connection: &Connection, name: &str) -> Result<(), RabbitError> {
+    let channel = open_channel(connection).await?;
+    within("delete the queue", channel.queue_delete(name.into(), QueueDeleteOptions::default())).await.map(drop)
+}
+
+/// Fails with 404, and closes the channel, unless an exchange exists.
+pub(crate) async fn verify_exchange(channel: &Channel, name: &str) -> Result<(), RabbitError> {
     let passive = ExchangeDeclareOptions { passive: true, ..ExchangeDeclareOptions::default() };
     let looked = channel.exchange_declare(name.into(), ExchangeKind::Direct, passive, FieldTable::default());
     within("look up the exchange", looked).await
+}
+
+pub(crate) async fn has_exchange(connection: &Connection, name: &str) -> Result<bool, RabbitError> {
+    match verify_exchange(&open_channel(connection).await?, name).await {
+        Err(error) if error.reply_code() == Some(NOT_FOUND) => Ok(false),
+        verified => verified.map(|()| true),
+    }
+}
+
+pub(crate) async fn declare_exchange(
+    connection: &Connection,
+    name: &str,
+    kind: ExchangeKind,
+) -> Result<(), RabbitError> {
+    let channel = open_channel(connection).await?;
+    let durable = ExchangeDeclareOptions { durable: true, ..ExchangeDeclareOptions::default() };
+    within("declare the exchange", channel.exchange_declare(name.into(), kind, durable, FieldTable::default())).await
+}
+
+pub(crate) async fn delete_exchange(connection: &Connection, name: &str) -> Result<(), RabbitError> {
+    let channel = open_channel(connection).await?;
+    within("delete the exchange", channel.exchange_delete(name.into(), ExchangeDeleteOptions::default())).await
+}
+
+/// A route from an exchange to a queue, or to another exchange.
+#[derive(Clone, Copy)]
+pub(crate) struct Binding<'b> {
+    pub(crate) source: &'b str,
+    pub(crate) destination: &'b str,
+    pub(crate) key: &'b str,
+}
+
+impl Binding<'_> {
+    pub(crate) async fn bind_queue(self, connection: &Connection) -> Result<(), RabbitError> {
+        let channel = open_channel(connection).await?;
+        let options = QueueBindOptions::default();
+        let bind = channel.queue_bind(
+            self.destination.into(),
+            self.source.into(),
+            self.key.into(),
+            options,
+            FieldTable::default(),
+        );
+        within("bind the queue", bind).await
+    }
+
+    pub(crate) async fn unbind_queue(self, connection: &Connection) -> Result<(), RabbitError> {
+        let channel = open_channel(connection).await?;
+        let unbind =
+            channel.queue_unbind(self.destination.into(), self.source.into(), self.key.into(), FieldTable::default());
+        within("unbind the queue", unbind).await
+    }
+
+    /// Succeeds for a binding that does not exist, but only if the user may read the source and write the destination.
+    pub(crate) async fn unbind_exchange(self, connection: &Connection) -> Result<(), RabbitError> {
+        let channel = open_channel(connection).await?;
+        let options = ExchangeUnbindOptions::default();
+        let unbind = channel.exchange_unbind(
+            self.destination.into(),
+            self.source.into(),
+            self.key.into(),
+            options,
+            FieldTable::default(),
+        );
+        within("unbind the exchange", unbind).await
+    }
+}
+
+pub(crate) async fn open_channel(connection: &Connection) -> Result<Channel, RabbitError> {
+    within("open a channel", connection.create_channel()).await
 }

@@ -4,17 +4,22 @@
 //! limit would in the end drop it together with the messages around it. So it is fetched by [`RawClient`] and set aside in a readable form.
 
 use crate::connection::{CLOSE_DEADLINE, Endpoints};
-use crate::raw_client::{RawClient, RawMessage};
+use crate::raw_client::{QUIET, RawClient, RawMessage};
 use futures_util::Stream;
-use lapin::protocol::{basic, parse_class};
+use lapin::message::Delivery;
+use lapin::protocol::{AMQPClass, basic, parse_class};
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{BasicProperties, ErrorKind, Event};
+use queue_broker::Envelope;
 use std::io;
+use std::time::Duration;
 
 /// The header that keeps unreadable properties, as AMQP encodes them.
 const PROPERTIES: &str = "outrigger-properties";
 /// Longer ones are cut: the header has to fit into a frame.
 const PROPERTIES_BYTES_MAX: usize = 120 * 1024;
+/// Added to the offset of an unreadable record, whose time is unknown, to give it a valid sequence that never changes.
+const SEQUENCE_BASE: u64 = 1_000_000_000_000_000;
 pub(crate) const REASON: &str =
     "its properties or routing key cannot be read: a string is not UTF-8, or headers are nested too deeply";
 
@@ -47,7 +52,7 @@ impl Search {
     pub(crate) async fn by_consumer(endpoints: &Endpoints, queue: &str, prefetch: u16) -> io::Result<Search> {
         let mut client = connect(endpoints).await?;
         let queue = queue.to_owned();
-        let client = blocking(move || client.consume(&queue, prefetch).map(|()| client)).await?;
+        let client = blocking(move || client.consume(&queue, prefetch, None).map(|()| client)).await?;
         Ok(Search { client: Some(client), left: 10 * u32::from(prefetch), found: None })
     }
 
@@ -63,7 +68,7 @@ impl Search {
             }
             while left > 0 {
                 left -= 1;
-                let Some(message) = client.delivery()? else { break };
+                let Some(message) = client.delivery(QUIET)? else { break };
                 if let Some(properties) = readable_form(&message) {
                     return Ok(Some((client, left, message, properties)));
                 }
@@ -76,6 +81,68 @@ impl Search {
         self.found = Some(message.method);
         Ok(Some((properties, message.payload)))
     }
+}
+
+/// Reads a stream into which the broker has dead-lettered such a message.
+pub(crate) struct TolerantReader {
+    /// `None` while a blocking thread has it, and after a failure.
+    client: Option<RawClient>,
+    next_offset: Option<u64>,
+}
+
+impl TolerantReader {
+    pub(crate) async fn open(
+        endpoints: &Endpoints,
+        stream: &str,
+        prefetch: u16,
+        offset: u64,
+    ) -> io::Result<TolerantReader> {
+        let mut client = connect(endpoints).await?;
+        let stream = stream.to_owned();
+        let client = blocking(move || client.consume(&stream, prefetch, Some(offset)).map(|()| client)).await?;
+        Ok(TolerantReader { client: Some(client), next_offset: None })
+    }
+
+    /// The next record in a readable form, with its offset; `None` if none arrives within `wait`.
+    pub(crate) async fn next(&mut self, wait: Duration) -> io::Result<Option<(u64, Delivery)>> {
+        let mut client = self.client.take().ok_or(io::ErrorKind::NotConnected)?;
+        let read = blocking(move || {
+            let message = client.delivery(wait)?;
+            if let Some(message) = &message {
+                client.ack(&message.method)?;
+            }
+            Ok((client, message))
+        });
+        let (client, message) = read.await?;
+        self.client = Some(client);
+        let Some(message) = message else { return Ok(None) };
+        let offset = self.next_offset.map_or_else(|| message.stream_offset(), Ok)?;
+        self.next_offset = Some(offset.saturating_add(1));
+        Ok(Some((offset, to_delivery(message, offset))))
+    }
+}
+
+fn to_delivery(message: RawMessage, offset: u64) -> Delivery {
+    let properties = match basic::parse_properties(&message.properties[..]) {
+        Ok((_, properties)) => properties,
+        Err(_) => {
+            let mut headers = readable_form(&message).and_then(|kept| kept.headers().clone()).unwrap_or_default();
+            let sequence = SEQUENCE_BASE.saturating_add(offset);
+            let envelope = Envelope { sequence, error: REASON.to_owned(), ..Envelope::default() };
+            for (name, text) in envelope.headers() {
+                headers.insert(name.into(), AMQPValue::LongString(text.into()));
+            }
+            BasicProperties::default().with_headers(headers).with_message_id(format!("unreadable-{offset}").into())
+        }
+    };
+    let (exchange, routing_key) = match parse_class(&message.method[..]) {
+        Ok((_, AMQPClass::Basic(basic::AMQPMethod::Deliver(method)))) => (method.exchange, method.routing_key),
+        _ => Default::default(),
+    };
+    // This is the library's only constructor of a delivery without a channel.
+    let mut delivery = Delivery::mock(0, exchange, routing_key, false, message.payload);
+    delivery.properties = properties;
+    delivery
 }
 
 async fn connect(endpoints: &Endpoints) -> io::Result<RawClient> {

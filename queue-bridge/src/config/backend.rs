@@ -1,12 +1,15 @@
 //! The section `queue.backend` of the configuration file.
 
+use basics::Clock;
+use queue_broker::{Broker, BrokerContext, Installation, Losses};
 use queue_kafka::KafkaSettings;
-use queue_rabbitmq::Endpoints;
+use queue_rabbitmq::{Endpoints, RabbitMq};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::config::{Check, ListenAddress};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 const URL_KEY: &str = "queue.backend.url";
 pub(crate) const REPLICAS_KEY: &str = "queue.backend.replicas.listen";
@@ -20,7 +23,13 @@ pub struct BackendConfig {
     pub url: Option<String>,
     /// PEM file with CA certificates to trust. With Kafka, it turns TLS on.
     pub ca_file: Option<PathBuf>,
-    /// How many unsettled messages of one subscription are fetched from the broker. Use the same value on all replicas.
+    /// A name that separates these replicas from other installations on the same broker: lower-case letters, digits and
+    /// hyphens. Subscriptions, dead letters and delayed messages belong to the name, so choose it before the first start.
+    pub installation: Option<String>,
+    /// Create a missing topic or subscription at its first publish or pull. If false, those get 404, and only PUT creates them.
+    pub auto_create: bool,
+    /// How many unsettled messages of one subscription are fetched from the broker, unless its max_in_flight is higher.
+    /// Use the same value on all replicas.
     #[schemars(range(min = 1, max = 20_000))]
     pub prefetch: u16,
     /// Store publishes on the local disk first, and answer 202. They then succeed while the broker is down, but the
@@ -65,6 +74,22 @@ pub(crate) enum BrokerAddress {
 }
 
 impl BrokerAddress {
+    /// The user at the broker; empty without one.
+    pub(crate) fn user(&self) -> &str {
+        match self {
+            BrokerAddress::RabbitMq(endpoints) => endpoints.user(),
+            BrokerAddress::Kafka(settings) => settings.user().unwrap_or_default(),
+        }
+    }
+
+    /// Creates the client, which connects in the background or at its first call.
+    pub(crate) fn connect(self, context: BrokerContext) -> Result<Arc<dyn Broker>, String> {
+        match self {
+            BrokerAddress::RabbitMq(endpoints) => Ok(Arc::new(RabbitMq::new(endpoints, context))),
+            BrokerAddress::Kafka(settings) => settings.connect(context).map_err(|error| error.to_string()),
+        }
+    }
+
     /// The host and port of each node.
     pub(crate) fn nodes(&self) -> Vec<(String, u16)> {
         match self {
@@ -77,7 +102,16 @@ impl BrokerAddress {
 impl Default for BackendConfig {
     fn default() -> Self {
         let (kafka, replicas) = Default::default();
-        BackendConfig { url: None, ca_file: None, prefetch: 1_000, spool: false, kafka, replicas }
+        BackendConfig {
+            url: None,
+            ca_file: None,
+            installation: None,
+            auto_create: true,
+            prefetch: 1_000,
+            spool: false,
+            kafka,
+            replicas,
+        }
     }
 }
 
@@ -105,7 +139,27 @@ impl BackendConfig {
         }
     }
 
+    pub(crate) fn context(&self, clock: Arc<dyn Clock>) -> Result<BrokerContext, String> {
+        Ok(BrokerContext {
+            installation: self.installation()?,
+            creates_on_use: self.auto_create,
+            losses: Losses::new(clock),
+        })
+    }
+
+    fn installation(&self) -> Result<Installation, String> {
+        let name = self.installation.as_deref().unwrap_or("default");
+        name.parse::<Installation>().map_err(|error| error.to_string())
+    }
+
     pub(super) fn check(&self, check: &mut Check<'_>) {
+        if let Err(error) = self.installation() {
+            check.refuse(&["queue.backend.installation"], error, "a name such as shop-prod");
+        }
+        if self.url.is_none() && !self.auto_create {
+            let message = "the embedded queue always creates topics at their first use";
+            check.refuse(&["queue.backend.auto_create"], message, "a queue.backend.url beside it");
+        }
         if let Some(file) = &self.ca_file {
             check.require_readable("queue.backend.ca_file", file);
         }

@@ -147,7 +147,7 @@ pub(crate) use cases;
 
 /// Runs cases side by side, each on a topic that has its name, and fails with the names of those that failed.
 pub(crate) fn run_cases(cases: &[Case], cluster: &Cluster, replicas: &[Replica]) {
-    const AT_ONCE: usize = 8;
+    const AT_ONCE: usize = 12;
     let next = AtomicUsize::new(0);
     let addresses = Vec::from_iter(replicas.iter().map(Replica::address));
     let backend = cluster.backend;

@@ -2,7 +2,9 @@
 
 mod generated;
 mod native;
+mod neighbours;
 mod outages;
+mod permissions;
 mod replicas;
 mod security;
 mod shop;

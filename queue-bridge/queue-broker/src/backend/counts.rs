@@ -1,15 +1,16 @@
 //! Views of topics and subscriptions: the broker's counts, together with what this replica holds and has done.
 
 use super::BrokerBackend;
-use crate::broker::{Destination, Queue, QueueCounts};
-use crate::catalogue::{Subscription, Topic};
+use crate::broker::QueueCounts;
+use crate::catalogue::{Subscription, Topic, subscription_key};
 use crate::limits::{COUNT_INTERVAL, COUNTS_AT_ONCE};
 use crate::names;
+use crate::queue::{Destination, Queue};
 use crate::session::Session;
 use crate::window::Republish;
 use basics::{Timestamp, ignore_error};
 use futures_util::future::{join_all, try_join_all};
-use queue_backend::BackendError;
+use queue_backend::{BackendError, BackendKind};
 use queue_engine::{SubscriptionCounts, SubscriptionView, TopicCounts, TopicSettings, TopicView};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -30,10 +31,14 @@ pub(super) struct Counts {
 pub(super) struct TopicStats {
     pub(super) counts: TopicCounts,
     messages: u64,
+    /// When its last successful restoration began.
+    pub(super) restored_at: Option<tokio::time::Instant>,
 }
 
 #[derive(Debug, Default)]
 struct QueueStats {
+    /// Whether this replica has found out who declared the queue.
+    is_examined: bool,
     /// As last read.
     at_broker: QueueCounts,
     /// Of the sessions that have ended.
@@ -156,7 +161,7 @@ impl BrokerBackend {
 
     fn topic_view(&self, topic: &Topic, subscriptions: Vec<SubscriptionView>) -> TopicView {
         let mut all = self.counts.lock();
-        let TopicStats { counts, messages } = *all.for_topic(&names::topic(&topic.tenant, &topic.name));
+        let TopicStats { counts, messages, .. } = *all.for_topic(&names::topic(&topic.tenant, &topic.name));
         let Topic { tenant, name, created_at, .. } = topic.clone();
         let settings = TopicSettings::default();
         TopicView { tenant, name, settings, created_at, messages, bytes: 0, next_sequence: 0, counts, subscriptions }
@@ -174,14 +179,62 @@ impl BrokerBackend {
             .collect()
     }
 
+    /// Counts a subscription, and restores the bindings that others may have removed.
+    async fn maintain(&self, subscription: &Subscription) -> Result<(), BackendError> {
+        let bound = self.bind_again(subscription).await;
+        self.count(&*self.find(subscription.id.as_ref())?).await?;
+        bound
+    }
+
+    async fn bind_again(&self, subscription: &Subscription) -> Result<(), BackendError> {
+        let name = &subscription.queue.name;
+        let _guard = self.lock(name).await;
+        let mut current = Subscription::clone(&*self.find(subscription.id.as_ref())?);
+        // The definitions of earlier versions do not say who declared their queues.
+        let is_examined = self.counts.lock().queues.get(name).is_some_and(|stats| stats.is_examined);
+        if self.broker.kind() == BackendKind::RabbitMq && !current.queue.is_managed && !is_examined {
+            self.broker.plan_queue(&mut current.queue).await?;
+            if current.queue.is_managed {
+                self.write(&subscription_key(name), current.to_change()).await?;
+            }
+            self.counts.lock().queues.entry(name.clone()).or_default().is_examined = true;
+        }
+        self.broker.bind_queue(&current.queue, &current.queue).await
+    }
+
+    /// Counts the messages that no queue was bound for, and warns when there are new ones that no subscription takes.
+    async fn count_unrouted(&self) -> Result<(), BackendError> {
+        let topics = Vec::from_iter(self.catalogue.read().topics.keys().cloned());
+        for topic in &topics {
+            let count = self.broker.topic_size(topic).await?;
+            let previous = std::mem::replace(&mut self.counts.lock().for_topic(topic).messages, count);
+            let is_taken =
+                self.catalogue.read().subscriptions(topic).any(|subscription| subscription.queue.takes_backlog);
+            if count > previous && !is_taken {
+                tracing::warn!(
+                    topic = topic.as_str(),
+                    count,
+                    "messages match no binding, and wait for a subscription; check their routing keys"
+                );
+            }
+        }
+        Ok(())
+    }
+
     /// Keeps the counts for metrics fresh.
     pub(super) async fn keep_counting(self: Arc<Self>) {
         loop {
             tokio::time::sleep(COUNT_INTERVAL).await;
             for some in self.owned_subscriptions().chunks(COUNTS_AT_ONCE) {
-                for counted in join_all(some.iter().map(|subscription| self.count(subscription))).await {
+                for counted in join_all(some.iter().map(|subscription| self.maintain(subscription))).await {
                     ignore_error(counted, "the earlier counts stay, and the outage is logged elsewhere");
                 }
+            }
+            if self.broker.kind() == BackendKind::RabbitMq {
+                ignore_error(
+                    self.count_unrouted().await,
+                    "the earlier counts stay, and the outage is logged elsewhere",
+                );
             }
             let steps = self.catalogue.read().steps.clone();
             let mut delayed = 0;
@@ -202,7 +255,7 @@ fn uncounted(subscription: &Subscription) -> SubscriptionView {
     SubscriptionView {
         name: subscription.id.subscription.clone(),
         settings: subscription.settings.clone(),
-        created_at: subscription.created_at,
+        created_at: subscription.queue.created_at,
         next_sequence: 0,
         depth: 0,
         in_flight: 0,

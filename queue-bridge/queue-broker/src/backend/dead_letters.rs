@@ -1,10 +1,10 @@
 //! Lists, redrives and deletes dead letters. Each request reads through them, one request of a subscription at a time.
 
 use super::BrokerBackend;
-use crate::broker::{DeadLetterScan, Destination, OutgoingMessage, Queue, ReceivedMessage};
+use crate::broker::{DeadLetterScan, OutgoingMessage};
 use crate::envelope::Envelope;
 use crate::limits::DEAD_LISTED_MAX;
-use crate::names::internal;
+use crate::queue::{Destination, Queue, ReceivedMessage};
 use queue_backend::BackendError;
 use queue_engine::limits::SELECTED_MAX;
 use queue_engine::{DeadLetter, DeadLetterSelection, DeadReason, PageSize, QueueError, Redriven};
@@ -20,7 +20,7 @@ pub(super) enum Fate {
 impl BrokerBackend {
     /// Waits until no other request reads or counts the dead letters of a queue.
     pub(super) async fn lock_dead(&self, queue: &Queue) -> tokio::sync::OwnedMutexGuard<()> {
-        self.lock(&internal("dead", &queue.name)).await
+        self.lock(&format!("dead/{}", queue.name)).await
     }
 
     pub(super) async fn list_dead(

@@ -3,16 +3,24 @@
 //! Always true: what the catalogue lists was created at the broker first.
 
 use super::BrokerBackend;
-use crate::broker::{Destination, Queue};
-use crate::catalogue::{Change, Subscription};
+use crate::catalogue::{Change, Subscription, Topic, step_key, subscription_key, topic_key};
 use crate::delays::Step;
-use crate::limits::{DEFINITIONS_PER_TENANT_MAX, NAME_BYTES_MAX};
-use crate::names::{self, INTERNAL_BYTES_MAX};
+use crate::limits::{BINDING_KEYS_MAX, DEFINITIONS_PER_TENANT_MAX, IN_FLIGHT_BYTES_MIN, IN_FLIGHT_MAX, NAME_BYTES_MAX};
+use crate::names;
+use crate::queue::{Destination, Queue};
 use basics::TenantName;
-use queue_backend::{BackendError, Capability, QueueBackend, SubscriptionChange};
+use queue_backend::{BackendError, BackendKind, Capability, QueueBackend, SubscriptionChange};
 use queue_engine::limits::SUBSCRIPTIONS_PER_TOPIC_MAX;
-use queue_engine::{Name, QueueError, SubscriptionRef, SubscriptionSettings, TopicPosition};
+use queue_engine::{KeyOrdering, Name, QueueError, SubscriptionRef, SubscriptionSettings, TopicPosition};
 use std::sync::Arc;
+
+/// What happens at the broker when a definition is removed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Removal {
+    Delete,
+    /// The broker keeps the topic, queue or group.
+    Forget,
+}
 
 impl BrokerBackend {
     /// Looks a subscription up in the catalogue.
@@ -38,35 +46,52 @@ impl BrokerBackend {
         all
     }
 
-    /// Creates a topic unless it exists, and returns its name at the broker.
+    /// Adds a topic to the catalogue at its first use, and returns its name at the broker.
     pub(super) async fn ensure_topic(&self, tenant: &TenantName, topic: &Name) -> Result<String, BackendError> {
         let name = names::topic(tenant, topic);
-        if self.catalogue.read().topics.contains_key(&name) {
-            return Ok(name);
-        }
-        self.wait_until_started().await?;
-        let key = topic_key(&name);
-        let _guard = self.lock(&key).await;
         if !self.catalogue.read().topics.contains_key(&name) {
-            self.admit_definition(tenant, &name)?;
-            self.broker.create_topic(&name).await?;
-            let created_at = self.context.clock.now().0;
-            let generation = self.catalogue.read().next_generation(&Destination::Topic(name.clone()));
-            let tenant = tenant.to_string();
-            let topic = topic.to_string();
-            self.write(&key, Change::Topic { tenant, topic, created_at, generation }).await?;
+            self.wait_until_started().await?;
+            self.require_usable(&name).await?;
+            self.define_topic(tenant, topic).await?;
         }
         Ok(name)
+    }
+
+    /// Fails if a topic is missing at the broker, and may not be created by using it.
+    pub(super) async fn require_usable(&self, topic: &str) -> Result<(), BackendError> {
+        if self.shared.creates_on_use || self.broker.has_topic(topic).await? {
+            return Ok(());
+        }
+        Err(BackendError::NotCreated(QueueError::NoTopic(topic.to_owned())))
+    }
+
+    /// Creates a topic, unless the catalogue has it.
+    pub(super) async fn define_topic(&self, tenant: &TenantName, topic: &Name) -> Result<(), BackendError> {
+        let name = names::topic(tenant, topic);
+        let key = topic_key(&name);
+        let _guard = self.lock(&key).await;
+        if self.catalogue.read().topics.contains_key(&name) {
+            return Ok(());
+        }
+        self.admit_definition(tenant, &name)?;
+        self.broker.forget_topic(&name);
+        self.broker.create_topic(&name).await?;
+        let generation = self.catalogue.read().next_generation(&Destination::Topic(name));
+        let topic =
+            Topic { tenant: tenant.clone(), name: topic.clone(), created_at: self.context.clock.now(), generation };
+        self.write(&key, topic.to_change()).await
     }
 
     pub(super) async fn ensure_step(&self, step: Step) -> Result<(), BackendError> {
         if self.catalogue.read().steps.contains(&step) {
             return Ok(());
         }
-        let key = format!("step/{}", step.0);
+        let key = step_key(step);
         let _guard = self.lock(&key).await;
         if !self.catalogue.read().steps.contains(&step) {
-            self.broker.create_queue(&step.queue()).await?;
+            let mut queue = step.queue();
+            self.broker.plan_queue(&mut queue).await?;
+            self.broker.create_queue(&queue).await?;
             self.write(&key, Change::DelayStep { seconds: step.0 }).await?;
         }
         Ok(())
@@ -85,13 +110,55 @@ impl BrokerBackend {
         let mut settings = known.as_ref().map(|known| known.settings.clone()).unwrap_or_default();
         change(&mut settings);
         settings.check()?;
+        check_consumer(subscription.tenant, &settings)?;
         let subscription = match known {
             // Services often declare their subscriptions at each start.
             Some(known) if known.settings == settings => return Ok(()),
-            Some(known) => Subscription { settings, ..Subscription::clone(&known) },
+            Some(known) => self.update_subscription(&known, settings).await?,
             None => self.create_subscription(subscription, settings, start).await?,
         };
         self.write(&subscription_key(&name), subscription.to_change()).await
+    }
+
+    async fn update_subscription(
+        &self,
+        known: &Subscription,
+        settings: SubscriptionSettings,
+    ) -> Result<Subscription, BackendError> {
+        if settings.consumer.source != known.queue.source {
+            let message = "the group or queue of a subscription cannot be changed; create another subscription";
+            return Err(QueueError::Invalid(message.to_owned()).into());
+        }
+        let mut queue = known.queue.clone();
+        if settings.consumer.binding_keys != queue.binding_keys {
+            if let Some(topic) = &queue.topic
+                && queue.takes_backlog
+                && self.broker.topic_size(topic).await? > 0
+            {
+                let message = "the subscription still has messages from before its creation; pull them before you set binding_keys";
+                return Err(QueueError::Invalid(message.to_owned()).into());
+            }
+            queue.binding_keys.clone_from(&settings.consumer.binding_keys);
+            self.broker.plan_queue(&mut queue).await?;
+            self.broker.bind_queue(&queue, &known.queue).await?;
+        }
+        Ok(Subscription { id: known.id.clone(), queue, settings })
+    }
+
+    /// Fails if another subscription would share the messages of a new one. A Kafka group can read several topics.
+    fn check_source_is_free(&self, queue: &Queue) -> Result<(), QueueError> {
+        let installation = &self.shared.installation;
+        let source = installation.source(queue);
+        for other in self.catalogue.read().subscriptions.values() {
+            let is_separate = self.kind() == BackendKind::Kafka && other.queue.topic != queue.topic;
+            if !is_separate && installation.source(&other.queue) == source {
+                return Err(QueueError::Invalid(format!(
+                    "the subscription {} already consumes {source}",
+                    other.queue.name
+                )));
+            }
+        }
+        Ok(())
     }
 
     async fn create_subscription(
@@ -113,7 +180,8 @@ impl BrokerBackend {
             .into());
         }
         self.admit_definition(subscription.tenant, &name)?;
-        let topic = self.ensure_topic(subscription.tenant, subscription.topic).await?;
+        let topic = names::topic(subscription.tenant, subscription.topic);
+        self.require_usable(&topic).await?;
         let others: Vec<bool> =
             self.catalogue.read().subscriptions(&topic).map(|subscription| subscription.queue.takes_backlog).collect();
         if others.len() >= SUBSCRIPTIONS_PER_TOPIC_MAX {
@@ -123,10 +191,20 @@ impl BrokerBackend {
         }
         let takes_backlog = start == TopicPosition::Earliest && !others.contains(&true);
         let generation = self.catalogue.read().next_generation(&Destination::Queue(name.clone()));
-        let mut queue = Queue { name, topic: Some(topic), takes_backlog, generation };
+        let mut queue = Queue {
+            name,
+            topic: Some(topic),
+            takes_backlog,
+            generation,
+            source: settings.consumer.source.clone(),
+            binding_keys: settings.consumer.binding_keys.clone(),
+            is_managed: false,
+            created_at: self.context.clock.now(),
+        };
+        self.check_source_is_free(&queue)?;
         self.broker.plan_queue(&mut queue).await?;
-        let subscription =
-            Subscription { id: subscription.to_id(), queue, created_at: self.context.clock.now(), settings };
+        self.ensure_topic(subscription.tenant, subscription.topic).await?;
+        let subscription = Subscription { id: subscription.to_id(), queue, settings };
         self.broker.create_queue(&subscription.queue).await?;
         // A new group starts with the oldest message by itself, and one of native consumers keeps its place.
         if start != TopicPosition::Earliest && self.kind().supports(Capability::Seeking) {
@@ -145,7 +223,7 @@ impl BrokerBackend {
     }
 
     fn admit_definition(&self, tenant: &TenantName, name: &str) -> Result<(), QueueError> {
-        let bytes_max = NAME_BYTES_MAX - INTERNAL_BYTES_MAX;
+        let bytes_max = NAME_BYTES_MAX - self.shared.installation.added_bytes_max();
         if name.len() > bytes_max {
             let message =
                 format!("with a broker, tenant, topic and subscription may have {bytes_max} characters together");
@@ -157,7 +235,11 @@ impl BrokerBackend {
         Ok(())
     }
 
-    pub(super) async fn remove_subscription(&self, subscription: &Subscription) -> Result<(), BackendError> {
+    pub(super) async fn remove_subscription(
+        &self,
+        subscription: &Subscription,
+        removal: Removal,
+    ) -> Result<(), BackendError> {
         let Queue { name, generation, .. } = &subscription.queue;
         let _guard = self.lock(name).await;
         self.write(
@@ -166,7 +248,13 @@ impl BrokerBackend {
         )
         .await?;
         self.close_session(name).await;
-        let deleted = self.broker.delete_queue(&subscription.queue).await;
+        // A restoration of the topic that is under way would create the queue again.
+        drop(self.lock(&topic_key(subscription.queue.topic.as_deref().unwrap_or_default())).await);
+        let _no_count = self.lock_dead(&subscription.queue).await;
+        let deleted = match removal {
+            Removal::Delete => self.broker.delete_queue(&subscription.queue).await,
+            Removal::Forget => self.broker.release_queue(&subscription.queue).await,
+        };
         if deleted.is_err() {
             // Otherwise the client's retry would find nothing to delete, and the queue would keep growing.
             let restored = self.write(&subscription_key(name), subscription.to_change()).await;
@@ -175,27 +263,61 @@ impl BrokerBackend {
         deleted
     }
 
-    pub(super) async fn remove_topic(&self, tenant: &TenantName, topic: &Name) -> Result<(), BackendError> {
+    pub(super) async fn remove_topic(
+        &self,
+        tenant: &TenantName,
+        topic: &Name,
+        removal: Removal,
+    ) -> Result<(), BackendError> {
         self.wait_until_started().await?;
         let name = names::topic(tenant, topic);
         let generation = self.catalogue.read().topics.get(&name).map(|found| found.generation);
         let generation = generation.ok_or_else(|| QueueError::NoTopic(topic.to_string()))?;
         let subscriptions: Vec<_> = self.catalogue.read().subscriptions(&name).cloned().collect();
-        for subscription in subscriptions {
-            self.remove_subscription(&subscription).await?;
+        // Whatever the broker may refuse comes first, so that a refusal changes nothing.
+        for subscription in &subscriptions {
+            self.broker.check_deletion(&subscription.queue).await?;
+        }
+        if removal == Removal::Delete {
+            self.broker.delete_topic(&name).await?;
+        }
+        // All at once, before their sessions take the missing topic for a loss.
+        let removals = subscriptions.iter().map(|subscription| self.remove_subscription(subscription, Removal::Delete));
+        for outcome in futures_util::future::join_all(removals).await {
+            outcome?;
         }
         let key = topic_key(&name);
         let _guard = self.lock(&key).await;
-        // Deleted first here: a publish in between creates it again, while a failure leaves it listed for the retry.
-        self.broker.delete_topic(&name).await?;
+        // A session or a publish may have created it again meanwhile. A failure leaves it listed for the retry.
+        if removal == Removal::Delete {
+            self.broker.delete_topic(&name).await?;
+        }
+        self.broker.release_topic(&name).await?;
         self.write(&key, Change::TopicDeleted { name, generation }).await
     }
 }
 
-fn topic_key(name: &str) -> String {
-    format!("topic/{name}")
+/// Validates the settings that only brokers have.
+fn check_consumer(tenant: &TenantName, settings: &SubscriptionSettings) -> Result<(), QueueError> {
+    let consumer = &settings.consumer;
+    let problem = if consumer.in_flight_max.is_some_and(|count| !(1..=IN_FLIGHT_MAX).contains(&count)) {
+        format!("max_in_flight must be from 1 to {IN_FLIGHT_MAX}")
+    } else if consumer.in_flight_bytes_max.is_some_and(|bytes| bytes < IN_FLIGHT_BYTES_MIN) {
+        format!("max_in_flight_bytes must be at least {IN_FLIGHT_BYTES_MIN}")
+    } else if consumer.ordering == KeyOrdering::Runs && !settings.note.is_empty() {
+        "a webhook gets one message in each request, so its ordering cannot be `runs`".to_owned()
+    } else if consumer.binding_keys.len() > BINDING_KEYS_MAX {
+        format!("a subscription may have at most {BINDING_KEYS_MAX} binding keys")
+    } else if consumer.source.as_deref() == Some("") {
+        "the name of the group or queue is empty".to_owned()
+    } else if !consumer.source.iter().chain(&consumer.binding_keys).all(|name| is_broker_name(name)) {
+        format!("a group, queue or binding key may have at most {NAME_BYTES_MAX} bytes, and no control characters")
+    } else {
+        return consumer.source.as_ref().map_or(Ok(()), |source| names::check_source(tenant, source));
+    };
+    Err(QueueError::Invalid(problem))
 }
 
-fn subscription_key(name: &str) -> String {
-    format!("subscription/{name}")
+fn is_broker_name(name: &str) -> bool {
+    name.len() <= NAME_BYTES_MAX && !name.contains(char::is_control)
 }

@@ -1,10 +1,11 @@
 //! Follows and writes the catalogue and the announcements, and decides when a replica has started.
 
 use super::BrokerBackend;
-use crate::broker::{Log, LogRecord};
+use crate::broker::{Broker, Log, LogRecord};
 use crate::catalogue::{Catalogue, Change, Record};
 use crate::limits::{ANNOUNCE_INTERVAL, BROKER_DEADLINE, OPEN_DEADLINE, REPLICA_TIMEOUT, RETRY_PAUSE, SPREAD_DEADLINE};
 use crate::replicas::{Announcement, queue_hash};
+use crate::requirements::{Severity, Workload};
 use basics::ignore_error;
 use queue_backend::{BackendError, QueueBackend};
 use service::clock::random_u64;
@@ -138,6 +139,10 @@ impl BrokerBackend {
                 }
             }
         }
+        if marked.is_ok() {
+            self.complete_catalogue(&mut fresh).await?;
+        }
+        self.require_own_catalogue(fresh.owner.as_deref()).await;
         // Switch to the new catalogue, and follow the log from here on.
         let mut offset = fresh.offset;
         *self.catalogue.write() = fresh;
@@ -159,6 +164,44 @@ impl BrokerBackend {
         }
     }
 
+    /// Writes what a newly read catalogue lacks: its owner, and the definitions that the broker has lost.
+    async fn complete_catalogue(&self, fresh: &mut Catalogue) -> Result<(), BackendError> {
+        let mut missing = self.catalogue.read().missing_from(fresh);
+        if !missing.is_empty() {
+            tracing::warn!(
+                count = missing.len(),
+                "the broker has lost definitions of the queue; they are written again"
+            );
+        }
+        if let Some(user) = &self.unnamed_user
+            && fresh.owner.is_none()
+        {
+            missing.push((format!("owner/{user}"), Change::Owner { user: user.clone() }));
+        }
+        for (key, change) in missing {
+            self.append(&key, Record { nonce: random_u64(), change: change.clone() }).await?;
+            fresh.apply(change);
+        }
+        Ok(())
+    }
+
+    /// Stops a starting replica for good, and never returns, if the catalogue belongs to another unnamed installation.
+    async fn require_own_catalogue(&self, owner: Option<&str>) {
+        let Some((owner, user)) = owner.zip(self.unnamed_user.as_deref()) else { return };
+        if owner == user || self.has_started() {
+            return;
+        }
+        let reason = format!(
+            "the broker already has an unnamed installation, of the user {owner:?}; set queue.backend.installation to a \
+             name of your own, or to `default` to join that installation"
+        );
+        tracing::error!(error = reason.as_str(), "the queue-bridge does not start");
+        self.stop.request();
+        self.startup.send_modify(|startup| startup.error = Some(reason));
+        self.report_health();
+        std::future::pending().await
+    }
+
     pub(super) async fn follow_replicas(self: Arc<Self>) {
         loop {
             let Err(error) = self.read_announcements().await;
@@ -169,6 +212,7 @@ impl BrokerBackend {
     async fn read_announcements(&self) -> Result<Infallible, BackendError> {
         let mut reader = self.broker.follow(Log::Replicas).await?;
         let began = Instant::now();
+        let mut echoed_at = began;
         self.announce.notify_one();
         loop {
             // The timeout keeps the checks below running while no announcement arrives.
@@ -176,6 +220,9 @@ impl BrokerBackend {
                 && let Ok(announcement) = serde_json::from_slice::<Announcement>(&record?.value)
             {
                 let is_own = announcement.id == self.address.id;
+                if is_own {
+                    echoed_at = Instant::now();
+                }
                 self.replicas.lock().hear(announcement, self.context.clock.monotonic());
                 self.heard.notify_waiters();
                 // Hearing our own announcement proves that both writing and reading work, which ends an outage.
@@ -198,6 +245,11 @@ impl BrokerBackend {
                 self.announce.notify_one();
             }
             self.report_health();
+            // A reader gets no error when others delete its exchange or binding. A new reader declares them again.
+            if echoed_at.elapsed() > BROKER_DEADLINE && !self.broker.blocks_publishers() {
+                reader = self.broker.follow(Log::Replicas).await?;
+                echoed_at = Instant::now();
+            }
         }
     }
 
@@ -216,7 +268,13 @@ impl BrokerBackend {
     }
 
     pub(super) async fn announce_once(&self) -> Result<(), BackendError> {
-        let claims = self.sessions.lock().iter().map(|(queue, claim)| (queue_hash(queue), claim.since.0)).collect();
+        let mut claims = Vec::new();
+        {
+            // A claim moves between the two tables only while the first is locked, or is in both meanwhile.
+            let sessions = self.sessions.lock();
+            claims.extend(sessions.iter().map(|(queue, claim)| (queue_hash(queue), claim.since.0)));
+            claims.extend(self.suspended.lock().iter().map(|(queue, claim)| (queue_hash(queue), claim.since.0)));
+        }
         let catalogue_offset = self.catalogue.read().offset;
         let announcement = Announcement {
             id: self.address.id,
@@ -233,7 +291,7 @@ impl BrokerBackend {
 
     /// Logs each new reason for an outage, and pauses.
     async fn note_failure(&self, error: &BackendError) {
-        let reason = error_reason(error);
+        let reason = error.reason();
         let mut is_first = false;
         self.startup.send_modify(|Startup { error, logged, .. }| {
             is_first = logged.len() < LOGGED_REASONS_MAX && !logged.contains(&reason);
@@ -252,12 +310,24 @@ impl BrokerBackend {
     }
 }
 
-/// The text of an error without the name of the broker.
-pub(super) fn error_reason(error: &BackendError) -> String {
-    match error {
-        BackendError::Unavailable { reason, .. } | BackendError::Unconfirmed { reason, .. } => reason.clone(),
-        other => other.to_string(),
+/// Reads the topics and subscriptions of an installation, without writing to the broker.
+///
+/// # Errors
+/// When the broker cannot be reached, or refuses.
+pub async fn read_workload(broker: &dyn Broker) -> Result<Workload, BackendError> {
+    let mut catalogue = Catalogue::default();
+    if broker.has_catalogue().await? {
+        let mut reader = broker.follow(Log::Catalogue).await?;
+        // Without a marker, silence has to count as the end.
+        while let Ok(record) = timeout(SPREAD_DEADLINE, reader.next()).await {
+            apply(&mut catalogue, &record?);
+        }
     }
+    Ok(Workload {
+        // The catalogue does not say which topics are only consumed.
+        published: catalogue.topics.into_keys().map(|topic| (topic, Severity::Warning)).collect(),
+        queues: catalogue.subscriptions.values().map(|subscription| subscription.queue.clone()).collect(),
+    })
 }
 
 /// Applies a record, and returns its nonce. One that this version cannot read is skipped.

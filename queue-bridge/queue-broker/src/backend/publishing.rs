@@ -1,15 +1,19 @@
 //! Publishes new messages, retries and dead letters: to their destination, or to the delay ladder until they are due.
 
 use super::BrokerBackend;
-use crate::broker::{Destination, OutgoingMessage};
+use crate::broker::OutgoingMessage;
+use crate::catalogue::topic_key;
 use crate::delays::{Step, next_step};
 use crate::envelope::Envelope;
+use crate::limits::BROKER_DEADLINE;
+use crate::queue::Destination;
 use basics::{TenantName, Timestamp};
-use futures_util::future::{join_all, try_join_all};
+use futures_util::future::join_all;
 use queue_backend::{BackendError, Capability, QueueBackend, Verdicts};
 use queue_engine::limits::{DELAY_MAX, PUBLISH_BYTES_MAX, PUBLISH_MESSAGES_MAX};
 use queue_engine::{Name, NewMessage, PublishOutcome, QueueError};
 use std::collections::BTreeMap;
+use tokio::time::{Instant, timeout};
 
 /// The header that a CloudEvent has, and other messages have not.
 const EVENT_SOURCE: &str = "ce-source";
@@ -69,10 +73,14 @@ impl BrokerBackend {
         let generation = self.catalogue.read().generation(&destination).unwrap_or(0);
         for outgoing in admitted {
             let outgoing = match outgoing {
-                // A delayed message reaches its topic only after the publisher has had its response. The topic's size
-                // limit is therefore checked now, while the publisher can still be told.
+                // A delayed message reaches its topic only after the publisher has had its response. The topic's
+                // rules are therefore checked now, while the publisher can still be told.
                 Ok(outgoing) if outgoing.envelope.deliver_at.is_some() => {
-                    self.broker.check_size(&name, outgoing.message.check()?).await.map(|()| outgoing)
+                    match self.broker.check_delayed(&name, outgoing.message).await {
+                        // The other messages would fail alike, each after its own wait.
+                        Err(error) if error.class().is_retryable() => return Err(error),
+                        checked => checked.map(|()| outgoing),
+                    }
                 }
                 other => other,
             };
@@ -125,30 +133,52 @@ impl BrokerBackend {
         outcomes
     }
 
-    /// Creates a topic that an operator has deleted, with the bindings of its subscriptions, and sends what it missed.
+    /// Creates or binds again what others have deleted.
+    async fn restore(&self, destination: &Destination) -> Result<(), BackendError> {
+        let topic = match destination {
+            Destination::Topic(topic) => topic,
+            Destination::Queue(name) | Destination::DeadLetters(name) => {
+                let queue = self.catalogue.read().queue(name);
+                let queue = queue.ok_or_else(|| self.kind().unavailable("the subscription is being deleted"))?;
+                return self.broker.restore_queue(&queue).await;
+            }
+        };
+        // All publishes in flight arrive here at once. One restoration serves all that had failed before it began.
+        let failed_at = Instant::now();
+        let turn = timeout(BROKER_DEADLINE, self.lock(&topic_key(topic))).await;
+        let _guard = turn.map_err(|_| self.kind().unavailable("the topic is being restored"))?;
+        if self.counts.lock().for_topic(topic).restored_at > Some(failed_at) {
+            return Ok(());
+        }
+        let began_at = Instant::now();
+        self.require_usable(topic).await?;
+        self.broker.create_topic(topic).await?;
+        let queues =
+            Vec::from_iter(self.catalogue.read().subscriptions(topic).map(|subscription| subscription.queue.clone()));
+        self.broker.connect_topic(topic, &queues).await?;
+        self.counts.lock().for_topic(topic).restored_at = Some(began_at);
+        Ok(())
+    }
+
+    /// Restores a destination, and sends what it missed.
     async fn send_to_restored(
         &self,
-        topic: &str,
+        destination: &Destination,
         group: &[OutgoingMessage<'_>],
         mut outcomes: Vec<Result<(), BackendError>>,
     ) -> Vec<Result<(), BackendError>> {
-        let queues =
-            Vec::from_iter(self.catalogue.read().subscriptions(topic).map(|subscription| subscription.queue.clone()));
-        let restored = tokio::try_join!(
-            self.broker.create_topic(topic),
-            try_join_all(queues.iter().map(|queue| self.broker.create_queue(queue)))
-        );
+        let restored = self.restore(destination).await;
         // Only the messages that found no topic are sent again, because the others may already be stored.
         let missed = group.iter().zip(&mut outcomes).filter(|(_, outcome)| lacks_topic(outcome));
         let (again, positions): (Vec<_>, Vec<_>) = missed.map(|(outgoing, index)| (outgoing.clone(), index)).unzip();
         let sent = match restored {
-            Ok(_) => self.broker.publish(&Destination::Topic(topic.to_owned()), &again).await,
+            Ok(_) => self.broker.publish(destination, &again).await,
             Err(error) => again.iter().map(|_| Err(error.repeated(self.kind()))).collect(),
         };
         // There is no third attempt. If the topic is missing again, the publisher gets an error that it can retry.
         for (index, outcome) in positions.into_iter().zip(sent) {
             *index = if lacks_topic(&outcome) {
-                Err(self.kind().unavailable("the topic is being deleted"))
+                Err(self.kind().unavailable("the topic or queue is being deleted"))
             } else {
                 outcome
             };
@@ -161,21 +191,20 @@ impl BrokerBackend {
         way: Result<&Destination, Step>,
         group: &[OutgoingMessage<'_>],
     ) -> Vec<Result<(), BackendError>> {
-        match way {
-            Ok(destination) => {
-                let outcomes = self.broker.publish(destination, group).await;
-                match destination {
-                    Destination::Topic(topic) if outcomes.iter().any(lacks_topic) => {
-                        Box::pin(self.send_to_restored(topic, group, outcomes)).await
-                    }
-                    _ => outcomes,
+        let destination = match way {
+            Ok(destination) => destination,
+            Err(step) => {
+                if let Err(error) = self.ensure_step(step).await {
+                    return group.iter().map(|_| Err(error.repeated(self.kind()))).collect();
                 }
+                &Destination::Queue(step.queue().name)
             }
-            Err(step) => match self.ensure_step(step).await {
-                Ok(()) => self.broker.publish(&Destination::Queue(step.queue().name), group).await,
-                Err(error) => group.iter().map(|_| Err(error.repeated(self.kind()))).collect(),
-            },
+        };
+        let outcomes = self.broker.publish(destination, group).await;
+        if outcomes.iter().any(lacks_topic) {
+            return Box::pin(self.send_to_restored(destination, group, outcomes)).await;
         }
+        outcomes
     }
 }
 

@@ -1,11 +1,12 @@
 //! Opens a session at the first pull, leases and settles in it, moves its parcels, and closes it when it is not needed.
 
 use super::BrokerBackend;
-use super::logs::error_reason;
-use crate::broker::{Destination, OutgoingMessage, Queue};
+use crate::broker::OutgoingMessage;
 use crate::catalogue::Change;
-use crate::limits::{MOVE_DEADLINE, OPEN_DEADLINE, RETRY_PAUSE, SESSION_IDLE};
+use crate::leases::InheritedLeases;
+use crate::limits::{BROKER_DEADLINE, MOVE_DEADLINE, OPEN_DEADLINE, RETRY_PAUSE, SESSION_IDLE};
 use crate::names;
+use crate::queue::{Destination, Queue};
 use crate::session::{Phase, Session};
 use crate::window::Republish;
 use basics::{Timestamp, ignore_error};
@@ -14,10 +15,13 @@ use queue_engine::{Action, NewMessage, PullRequest, Receipt, SettleOutcome, Subs
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 /// How often sessions are compared with the catalogue and the other replicas. Also the longest sleep of a waiting pull.
 const SUPERVISE_INTERVAL: Duration = Duration::from_millis(500);
+
+/// How often a settlement checks whether the broker has delivered the message of an inherited lease.
+const ARRIVAL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A session, and since when this replica has claimed its queue.
 pub(super) struct Claim {
@@ -30,39 +34,51 @@ impl BrokerBackend {
         self.sessions.lock().get(queue).map(|claim| claim.session.clone())
     }
 
+    pub(super) fn all_sessions(&self) -> Vec<Arc<Session>> {
+        self.sessions.lock().values().map(|claim| claim.session.clone()).collect()
+    }
+
+    async fn ensure_session(&self, subscription: SubscriptionRef<'_>) -> Result<Arc<Session>, BackendError> {
+        let name = names::queue(subscription);
+        if let Some(session) = self.session(&name) {
+            return Ok(session);
+        }
+        // A subscription that is being deleted or moved gets no session meanwhile.
+        let _guard = self.lock(&name).await;
+        let subscription = self.find(subscription)?;
+        self.open_session(&subscription.queue, &subscription.settings)
+    }
+
+    /// Waits until the consumer of a session has started, and tells whether it still runs.
+    async fn wait_until_open(&self, session: &Session) -> Result<bool, BackendError> {
+        let mut phase = session.phase.subscribe();
+        let phase = timeout(OPEN_DEADLINE, phase.wait_for(|phase| *phase != Phase::Opening)).await;
+        match phase.ok().and_then(Result::ok).as_deref() {
+            Some(Phase::Failed(reason)) => Err(self.kind().unavailable(reason)),
+            Some(phase) => Ok(*phase == Phase::Open && !session.closing.is_requested()),
+            None => {
+                let name = self.shared.installation.source(session.queue());
+                let reason =
+                    format!("the consumer of {name} has not started yet; stop any other program that consumes it");
+                Err(self.kind().unavailable(reason))
+            }
+        }
+    }
+
     pub(super) async fn lease(
         &self,
         subscription: SubscriptionRef<'_>,
         request: PullRequest,
     ) -> Result<PullOutcome, BackendError> {
-        let name = names::queue(subscription);
-        let session = match self.session(&name) {
-            Some(session) => session,
-            None => {
-                // A subscription that is being deleted or moved gets no session meanwhile.
-                let _guard = self.lock(&name).await;
-                let subscription = self.find(subscription)?;
-                self.open_session(&subscription.queue, &subscription.settings)?
-            }
-        };
+        let session = self.ensure_session(subscription).await?;
         // Names may contain dots, so `a.b` with `c` and `a` with `b.c` give the same queue name. The catalogue refuses
         // a pull that has reached the session of the other pair.
         if session.queue().topic.as_deref() != Some(&names::topic(subscription.tenant, subscription.topic)) {
             self.find(subscription)?;
         }
         session.touch();
-        // Wait until the consumer runs. Before that, an empty window says nothing about the queue.
-        let mut phase = session.phase.subscribe();
-        let phase = timeout(OPEN_DEADLINE, phase.wait_for(|phase| *phase != Phase::Opening)).await;
-        let is_open = match phase.ok().and_then(Result::ok).as_deref() {
-            Some(Phase::Failed(reason)) => return Err(self.kind().unavailable(reason)),
-            None => {
-                let reason =
-                    format!("the consumer of {name} has not started yet; stop any other program that consumes it");
-                return Err(self.kind().unavailable(reason));
-            }
-            Some(phase) => *phase == Phase::Open && !session.closing.is_requested(),
-        };
+        // Before the consumer runs, an empty window says nothing about the queue.
+        let is_open = self.wait_until_open(&session).await?;
         let (deliveries, next_timer) = session.change(|window, now| {
             // A closing session is returning its messages to the broker, so it must not lease them.
             let deliveries = if is_open { window.pull(request, now) } else { Vec::new() };
@@ -81,18 +97,33 @@ impl BrokerBackend {
         Ok(PullOutcome::Nothing { ready, next_due: Some(next_due) })
     }
 
+    /// The open session that has, or inherits, the leases of a subscription; `None` if there are none.
+    async fn session_with_leases(
+        &self,
+        subscription: SubscriptionRef<'_>,
+    ) -> Result<Option<Arc<Session>>, BackendError> {
+        let name = &self.find(subscription)?.queue.name;
+        if let Some(session) = self.session(name)
+            && session.closing.is_requested()
+        {
+            ignore_error(timeout(OPEN_DEADLINE, session.ended()).await, "the client is told to retry below");
+        }
+        if self.session(name).is_none() && !self.has_leases(name) {
+            return Ok(None);
+        }
+        let session = self.ensure_session(subscription).await?;
+        if self.wait_until_open(&session).await? { Ok(Some(session)) } else { Err(BackendError::NotOwner) }
+    }
+
     pub(super) async fn settle_in_session(
         &self,
-        queue: &str,
+        subscription: SubscriptionRef<'_>,
         actions: Vec<(Receipt, Action)>,
     ) -> Result<Vec<SettleOutcome>, BackendError> {
-        // Leases live only in a session's memory. Once it closes, the broker delivers their messages again.
-        let Some(session) = self.session(queue).filter(|session| !session.closing.is_requested()) else {
+        let Some(session) = self.session_with_leases(subscription).await? else {
             return Ok(vec![SettleOutcome::LeaseLost; actions.len()]);
         };
-        let tags: Vec<Option<u64>> = session.change(|window, now| {
-            actions.into_iter().map(|(receipt, action)| window.settle(receipt, action, now)).collect()
-        });
+        let tags = apply_actions(&session, actions).await?;
         // A retry or a dead letter is reported as settled only after the broker has confirmed its copy. Until then, a
         // failover would bring the message back unchanged.
         let is_moving = |tag: &Option<u64>| tag.is_some_and(|tag| session.read(|window, _| window.is_moving(tag)));
@@ -128,15 +159,18 @@ impl BrokerBackend {
         let mut sessions = self.sessions.lock();
         // The check is made under the lock. A shutdown then either finds the new session and closes it, or prevents it
         // from opening.
-        if self.stop.is_requested() {
+        if self.leaving.is_requested() {
             return Err(BackendError::NotOwner);
         }
         let claim = sessions.entry(queue.name.clone()).or_insert_with(|| {
             let session = Arc::new(Session::new(queue.clone(), settings.clone(), self.context.clone()));
+            let since = self.suspended.lock().get(&queue.name).map(|claim| claim.since);
+            let inherited = InheritedLeases::new(self.take_leases(queue));
+            session.change(|window, _| window.inherited = inherited);
             self.tasks.spawn("consumer of a queue", this.run_session(session.clone()));
             // The claim is announced at once, to shorten the time in which replicas disagree about the owner.
             self.announce.notify_one();
-            Claim { session, since: self.context.clock.now() }
+            Claim { session, since: since.unwrap_or_else(|| self.context.clock.now()) }
         });
         Ok(claim.session.clone())
     }
@@ -157,7 +191,7 @@ impl BrokerBackend {
         let queue = session.queue().name.as_str();
         let was_open = *session.phase.borrow() == Phase::Open;
         if let Err(error) = &outcome {
-            let error = error_reason(error);
+            let error = error.reason();
             let held = session.held_count();
             tracing::warn!(
                 queue,
@@ -170,12 +204,13 @@ impl BrokerBackend {
             && !was_open
         {
             // It stays for a moment, so that pulls get its error instead of each trying to connect.
-            session.phase.send_replace(Phase::Failed(error_reason(error)));
+            session.phase.send_replace(Phase::Failed(error.reason()));
             ignore_error(timeout(RETRY_PAUSE, self.stop.requested()).await, "the pause is over");
         }
         session.closing.request();
         // The session is removed before its end is signalled, so a caller that waits for the end no longer finds it.
         self.counts.lock().note_end(&session);
+        self.suspend(&session);
         self.sessions.lock().remove(queue);
         session.phase.send_if_modified(|phase| {
             let has_failed = matches!(phase, Phase::Failed(_));
@@ -206,7 +241,7 @@ impl BrokerBackend {
             {
                 let (Destination::Topic(to) | Destination::Queue(to) | Destination::DeadLetters(to)) =
                     &republish.destination;
-                let error = error_reason(error);
+                let error = error.reason();
                 tracing::warn!(
                     destination = to.as_str(),
                     id = republish.message.id(),
@@ -232,7 +267,7 @@ impl BrokerBackend {
     }
 
     /// A delayed message whose topic or subscription was deleted meanwhile counts as sent.
-    async fn send_republishes(&self, republishes: &[Republish]) -> Vec<Result<(), BackendError>> {
+    pub(super) async fn send_republishes(&self, republishes: &[Republish]) -> Vec<Result<(), BackendError>> {
         let mut is_wanted: Vec<bool> = republishes.iter().map(|republish| self.has_destination(republish)).collect();
         // This replica may not have read the latest definitions yet, and a dropped message cannot be recovered. Reading
         // back a marker proves that the catalogue is current.
@@ -264,8 +299,9 @@ impl BrokerBackend {
         loop {
             sleep(SUPERVISE_INTERVAL).await;
             self.reconcile_sessions();
+            self.expire_suspended();
             self.report_health();
-            let sessions: Vec<_> = self.sessions.lock().values().map(|claim| claim.session.clone()).collect();
+            let sessions = self.all_sessions();
             // Delay steps are left out: they get no pulls, and must stay open to move their messages.
             for session in sessions.iter().filter(|session| session.queue().topic.is_some()) {
                 session.change(|window, now| window.expire(now));
@@ -276,9 +312,9 @@ impl BrokerBackend {
         }
     }
 
-    /// Gives sessions their latest settings, closes those of deleted or lost queues, and opens those of delay steps.
+    /// Gives sessions their latest settings, closes those of deleted or lost queues, and opens those that need no pull.
     pub(super) fn reconcile_sessions(&self) {
-        let sessions: Vec<_> = self.sessions.lock().values().map(|claim| claim.session.clone()).collect();
+        let sessions = self.all_sessions();
         for session in sessions {
             let queue = session.queue();
             let subscription = self.catalogue.read().subscriptions.get(&queue.name).cloned();
@@ -286,12 +322,17 @@ impl BrokerBackend {
             // session.
             if !self.owns(&queue.name)
                 || (queue.topic.is_some()
-                    && subscription.as_ref().is_none_or(|subscription| subscription.queue != *queue))
+                    && subscription.as_ref().is_none_or(|subscription| {
+                        subscription.queue != *queue || subscription.settings.consumer != session.consumer
+                    }))
             {
                 session.closing.request();
             } else if let Some(subscription) = subscription {
                 session.change(|window, _| window.settings.clone_from(&subscription.settings));
             }
+        }
+        if !self.catch_up_time().is_zero() {
+            return;
         }
         // No pull opens a delay step, so its owner does that here. A starting replica has not heard the others yet, and
         // would claim every step.
@@ -299,5 +340,43 @@ impl BrokerBackend {
         for step in steps {
             ignore_error(self.open_session(&step.queue(), &SubscriptionSettings::default()), "another replica owns it");
         }
+        // Only a consumer keeps a policy from deleting an unused queue.
+        for subscription in self.owned_subscriptions() {
+            let queue = &subscription.queue;
+            if queue.is_managed
+                && self.session(&queue.name).is_none()
+                && self.is_connected()
+                && let Ok(_guard) = self.mutex(&queue.name).try_lock_owned()
+            {
+                ignore_error(self.open_session(queue, &subscription.settings), "another replica owns it by now");
+            }
+        }
     }
+}
+
+/// Settles leases, and returns the tag of each message whose receipt was valid. An inherited lease first has to wait until the
+/// broker has delivered its message again.
+async fn apply_actions(session: &Session, actions: Vec<(Receipt, Action)>) -> Result<Vec<Option<u64>>, BackendError> {
+    let mut tags = vec![None; actions.len()];
+    let mut pending = Vec::from_iter(actions.into_iter().enumerate());
+    let deadline = Instant::now() + BROKER_DEADLINE;
+    while !session.closing.is_requested() {
+        let is_late = Instant::now() > deadline;
+        session.change(|window, now| {
+            for (index, (receipt, action)) in std::mem::take(&mut pending) {
+                if !window.inherited.contains(receipt) {
+                    tags[index] = window.settle(receipt, action, now);
+                } else if is_late {
+                    window.inherited.remove(receipt);
+                } else {
+                    pending.push((index, (receipt, action)));
+                }
+            }
+        });
+        if pending.is_empty() {
+            return Ok(tags);
+        }
+        sleep(ARRIVAL_INTERVAL).await;
+    }
+    Err(BackendError::NotOwner)
 }

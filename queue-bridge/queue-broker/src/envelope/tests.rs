@@ -5,6 +5,7 @@ const NOW: Timestamp = Timestamp(1_800_000_000_123_456_789);
 #[test]
 fn an_envelope_is_read_back_from_its_headers_and_leaves_the_others() {
     let envelope = Envelope {
+        has_generated_id: false,
         is_requeued: true,
         sequence: 1_800_000_000_000_001,
         published_at: Some(NOW),
@@ -19,6 +20,7 @@ fn an_envelope_is_read_back_from_its_headers_and_leaves_the_others() {
     let other = ("outrigger-other".to_owned(), HeaderValue::Text("stays".to_owned()));
     let mut headers: Vec<_> =
         envelope.headers().map(|(name, text)| (name.to_owned(), HeaderValue::Text(text))).collect();
+    headers.push((ADDRESS.to_owned(), HeaderValue::Text("1 2 orders".to_owned())));
     assert_eq!(headers.len(), ALL.len());
     headers.push(other.clone());
     assert_eq!((Envelope::take_from(&mut headers), headers), (envelope, vec![other]));

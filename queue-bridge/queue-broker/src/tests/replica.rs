@@ -1,7 +1,7 @@
 //! A replica with the subscription `billing` of the topic `orders`, called as the API calls it.
 
 use super::simulated_broker::SimulatedBroker;
-use crate::{BrokerBackend, BrokerSettings};
+use crate::{BrokerBackend, BrokerContext, BrokerSettings, Installation, Losses};
 use basics::{Clock, MIB, MemoryBudget, OsDisk, TenantName, Timestamp};
 use queue_backend::{BackendError, Pull, QueueBackend, ReplicaAddress};
 use queue_engine::{Action, DeadReason, Delivery, Name, NewMessage, PageSize, PullRequest, SettleOutcome};
@@ -57,7 +57,9 @@ impl Replica {
     async fn connect(broker: SimulatedBroker, context: ProcessContext, id: u64) -> Replica {
         let token = Secret::new(String::new());
         let address = ReplicaAddress { id, authority: String::new(), certificate: String::new(), token };
-        let settings = BrokerSettings { address, prefetch: 100, is_needed: true };
+        let losses = Losses::new(context.clock.clone());
+        let shared = BrokerContext { installation: Installation::default(), creates_on_use: true, losses };
+        let settings = BrokerSettings { address, prefetch: 100, is_needed: true, shared, unnamed_user: None };
         let backend = BrokerBackend::start(Arc::new(broker.clone()), settings, &context);
         backend.started().await.unwrap();
         Replica {

@@ -49,16 +49,19 @@ async fn a_rejection_that_the_end_of_its_session_interrupts_is_lost_and_its_mess
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_receipt_of_an_earlier_session_settles_nothing() {
-    let replica = replica_with(&["a"]).await;
-    let earlier = replica.pull(&["a"]).await;
-    replica.broker.disconnect_consumers();
-    wait(1).await;
-    assert_eq!(replica.settle(&earlier[0], Action::Ack).await, SettleOutcome::LeaseLost);
-    replica.pull(&["a"]).await;
-    assert_eq!(replica.settle(&earlier[0], Action::Ack).await, SettleOutcome::LeaseLost);
-    wait(1).await;
-    assert_eq!(replica.broker.unacknowledged_ids(), ["a"]);
+async fn a_lease_outlasts_reconnections() {
+    let replica = replica_with(&["a", "b"]).await;
+    let earlier = replica.pull(&["a", "b"]).await;
+    for _ in 0..2 {
+        replica.broker.disconnect_consumers();
+        wait(1).await;
+        replica.pull(&[]).await;
+    }
+    assert_eq!(replica.settle(&earlier[0], Action::Ack).await, SettleOutcome::Done);
+    wait(30).await;
+    assert_eq!(replica.pull(&["b"]).await[0].attempt, 2);
+    assert_eq!(replica.settle(&earlier[1], Action::Ack).await, SettleOutcome::LeaseLost);
+    assert_eq!(replica.broker.unacknowledged_ids(), ["b"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -68,15 +71,17 @@ async fn a_replica_that_is_stopping_leases_and_settles_nothing() {
     replica.publish(&["b"]).await;
     wait(1).await;
     let meanwhile = async {
-        let settled = replica.settle(&deliveries[0], Action::Ack).await;
+        let settled = replica.try_settle(&[(&deliveries[0], Action::Ack)]).await;
         let pulled = replica.try_pull(REQUEST, Duration::ZERO).await.unwrap();
         (settled, pulled.len())
     };
     let ((), outcome) = tokio::join!(biased; replica.stop(), meanwhile);
-    assert_eq!(outcome, (SettleOutcome::LeaseLost, 0));
+    assert!(matches!(outcome, (Err(BackendError::NotOwner), 0)), "{outcome:?}");
     replica.pull(&[]).await;
     assert_eq!(replica.broker.fetched_count(QUEUE), None);
-    replica.start_another(2).await.pull(&["a", "b"]).await;
+    let next = replica.start_another(2).await;
+    assert_eq!(next.settle(&deliveries[0], Action::Ack).await, SettleOutcome::Done);
+    next.pull(&["b"]).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -132,7 +137,7 @@ async fn a_pull_reports_why_the_consumer_cannot_start() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_second_replica_gets_no_message_until_the_first_has_stopped() {
+async fn a_second_replica_gets_no_message_until_the_first_has_stopped_and_its_lease_has_ended() {
     let first = replica_with(&["a"]).await;
     first.pull(&["a"]).await;
     let second = first.start_another(2).await;
@@ -140,6 +145,8 @@ async fn a_second_replica_gets_no_message_until_the_first_has_stopped() {
     assert!(matches!(outcome, Err(BackendError::NotOwner)));
     first.stop().await;
     wait(1).await;
+    second.pull(&[]).await;
+    wait(30).await;
     second.pull(&["a"]).await;
 }
 

@@ -1,7 +1,7 @@
 //! A broker in memory, whose publishes and connections fail on demand.
 
 use crate::{Broker, DeadLetterScan, Destination, Log, LogReader, LogRecord, OutgoingMessage};
-use crate::{Queue, QueueCounts, ReceivedMessage, Session};
+use crate::{Check, Installation, Queue, QueueCounts, ReceivedMessage, Session, Workload};
 use async_trait::async_trait;
 use parking_lot::Mutex;
 use queue_backend::{BackendError, BackendKind};
@@ -96,7 +96,12 @@ impl SimulatedBroker {
             if session.held_count() >= usize::from(session.prefetch()) || session.is_out_of_memory() {
                 break;
             }
-            session.deliver(vec![ReceivedMessage { tag, message: message.clone(), published_at: None }]);
+            session.deliver(vec![ReceivedMessage {
+                tag,
+                message: message.clone(),
+                published_at: None,
+                needs_renewal: false,
+            }]);
             *last_tag = tag;
         }
         queue.fetched_count = Some(session.held_count());
@@ -149,6 +154,18 @@ impl Broker for SimulatedBroker {
     // A topic holds nothing: it is the queues that name it.
     async fn create_topic(&self, _: &str) -> Result<(), BackendError> {
         Ok(())
+    }
+
+    async fn has_topic(&self, _: &str) -> Result<bool, BackendError> {
+        Ok(true)
+    }
+
+    async fn has_catalogue(&self) -> Result<bool, BackendError> {
+        Ok(true)
+    }
+
+    async fn verify(&self, _: &Workload) -> Vec<Check> {
+        Vec::new()
     }
 
     async fn delete_topic(&self, _: &str) -> Result<(), BackendError> {
@@ -221,13 +238,13 @@ impl Broker for SimulatedBroker {
     }
 
     async fn append(&self, log: Log, _: &str, value: &[u8]) -> Result<(), BackendError> {
-        self.state.lock().logs.entry(log.name()).or_default().push(value.to_vec());
+        self.state.lock().logs.entry(log.name(&Installation::default())).or_default().push(value.to_vec());
         self.logs_changed.send_replace(());
         Ok(())
     }
 
     async fn follow(&self, log: Log) -> Result<Box<dyn LogReader>, BackendError> {
-        let record_count = self.state.lock().logs.entry(log.name()).or_default().len();
+        let record_count = self.state.lock().logs.entry(log.name(&Installation::default())).or_default().len();
         let next = if log == Log::Catalogue { 0 } else { record_count };
         Ok(Box::new(Reader { broker: self.clone(), log, next }))
     }
@@ -246,7 +263,7 @@ impl LogReader for Reader {
     async fn next(&mut self) -> Result<LogRecord, BackendError> {
         let mut changed = self.broker.logs_changed.subscribe();
         loop {
-            let value = self.broker.state.lock().logs[&self.log.name()].get(self.next).cloned();
+            let value = self.broker.state.lock().logs[&self.log.name(&Installation::default())].get(self.next).cloned();
             if let Some(value) = value {
                 self.next += 1;
                 return Ok(LogRecord { offset: self.next as u64, value });
@@ -271,7 +288,10 @@ impl DeadLetterScan for Scan {
         }
         self.is_read = true;
         let letters = self.broker.state.lock().queues[&self.queue].dead_letters.clone();
-        Ok(letters.into_iter().map(|(tag, message)| ReceivedMessage { tag, message, published_at: None }).collect())
+        Ok(letters
+            .into_iter()
+            .map(|(tag, message)| ReceivedMessage { tag, message, published_at: None, needs_renewal: false })
+            .collect())
     }
 
     async fn remove(&mut self, tags: &[u64]) -> Result<(), BackendError> {

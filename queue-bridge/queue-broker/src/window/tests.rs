@@ -12,12 +12,7 @@ fn at(seconds: u64) -> Now {
 
 /// A window with a message for each key, with the tags 1, 2, … and the ids "1", "2", ….
 fn window_with_keys(keys: &[Option<&str>]) -> Window {
-    let queue = Queue {
-        name: "orders.billing".to_owned(),
-        topic: Some("orders".to_owned()),
-        takes_backlog: false,
-        generation: 0,
-    };
+    let queue = Queue { name: "orders.billing".to_owned(), topic: Some("orders".to_owned()), ..Queue::default() };
     let mut window = Window::new(7, queue, SubscriptionSettings { attempts_max: 2, ..SubscriptionSettings::default() });
     for (key, tag) in keys.iter().zip(1..) {
         add(&mut window, tag, *key, Envelope::default());
@@ -271,4 +266,30 @@ fn a_peek_shows_the_first_messages_with_their_leases_and_takes_none() {
     let shown: Vec<_> = shown.iter().map(|entry| (entry.message.id(), entry.is_leased, entry.attempts)).collect();
     assert_eq!(shown, [("1", true, 1), ("2", false, 0)]);
     pull(&mut window, 1, &["2", "3", "4"]);
+}
+
+#[test]
+fn a_run_holds_its_key_until_all_its_leases_end_and_a_failed_message_goes_alone() {
+    let mut window = window_with_keys(&[Some("a"), Some("b"), Some("a"), Some("a")]);
+    window.settings.consumer.ordering = KeyOrdering::Runs;
+    let receipts = pull(&mut window, 0, &["1", "3", "4", "2"]);
+    add(&mut window, 5, Some("a"), Envelope::default());
+    window.settle(receipts[0], Action::Ack, at(1));
+    window.settle(receipts[1], nack(0), at(1));
+    pull(&mut window, 2, &[]);
+    window.settle(receipts[2], Action::Release, at(2));
+    let again = pull(&mut window, 3, &["3"]);
+    window.settle(again[0], Action::Ack, at(3));
+    pull(&mut window, 4, &["4", "5"]);
+}
+
+#[test]
+fn a_message_whose_renewal_fails_is_delivered_and_one_with_a_key_is_not_renewed() {
+    let mut window = window_with_keys(&[None, Some("a")]);
+    window.renew(1, at(0));
+    window.renew(2, at(0));
+    pull(&mut window, 0, &["2"]);
+    assert_eq!(window.take_republishes(at(0)).len(), 1);
+    window.moved(1, false, at(0));
+    pull(&mut window, 0, &["1"]);
 }

@@ -3,8 +3,8 @@
 use crate::settings::KafkaSettings;
 use parking_lot::Mutex;
 use queue_backend::{BackendError, BackendKind};
+use queue_broker::BrokerContext;
 use queue_broker::limits::BROKER_DEADLINE;
-use queue_broker::names::INTERNAL_PREFIX;
 use rdkafka::admin::AdminClient;
 use rdkafka::config::{ClientConfig, RDKafkaLogLevel};
 use rdkafka::consumer::{Consumer, ConsumerContext, StreamConsumer};
@@ -37,14 +37,19 @@ const PRODUCER_DEFAULTS: [(&str, &str); 4] = [
     ("delivery.timeout.ms", "10000"),
     ("queue.buffering.max.kbytes", "262144"),
 ];
+/// librdkafka's default for the size of a batch, which Kafka's default for `max.message.bytes` allows.
+const BATCH_BYTES: u64 = 1_000_000;
 /// librdkafka fetches ahead by these, on top of what a session holds. Its own defaults take 64 MiB for each consumer.
-const CONSUMER_DEFAULTS: [(&str, &str); 8] = [
+const CONSUMER_DEFAULTS: [(&str, &str); 6] = [
     ("queued.min.messages", "1000"),
     ("queued.max.messages.kbytes", "1024"),
     ("max.partition.fetch.bytes", "262144"),
     ("fetch.max.bytes", MESSAGE_BYTES_MAX),
     ("fetch.queue.backoff.ms", "2"),
     ("fetch.wait.max.ms", "250"),
+];
+/// With `group.protocol: consumer`, these are settings of the broker, and librdkafka refuses them.
+const CLASSIC_GROUP_DEFAULTS: [(&str, &str); 2] = [
     // A replica that dies holds its partitions this long. The broker's minimum is six seconds.
     ("session.timeout.ms", "10000"),
     ("heartbeat.interval.ms", "1000"),
@@ -54,6 +59,7 @@ const CONSUMER_DEFAULTS: [(&str, &str); 8] = [
 #[derive(Clone)]
 pub(super) struct Clients {
     pub(super) settings: Arc<KafkaSettings>,
+    pub(super) context: BrokerContext,
     pub(super) reporter: Reporter,
 }
 
@@ -82,11 +88,35 @@ impl ClientContext for Reporter {
 impl ConsumerContext for Reporter {}
 
 pub(super) struct Producers {
-    pub(super) messages: Producer,
+    messages: Producer,
+    /// For topics with a low `max.message.bytes`, by the size of their batches, which is a power of four.
+    small: Mutex<BTreeMap<u64, Producer>>,
     /// For the logs, whose records must not wait behind large messages, and for metadata.
     pub(super) control: Producer,
     /// No broker has been reachable since the last record of a log was confirmed.
     pub(super) is_down: Arc<AtomicBool>,
+}
+
+impl Producers {
+    /// A producer whose batches stay within `bytes_max`, unless they have only one message. Kafka applies a topic's limit on
+    /// messages to whole batches, and librdkafka never splits one that is refused.
+    pub(super) fn with_batch_limit(&self, bytes_max: u64) -> FutureProducer<Reporter> {
+        let usual_bytes = self.messages.config.get("batch.size").and_then(|text| text.parse().ok());
+        if bytes_max >= usual_bytes.unwrap_or(BATCH_BYTES) {
+            return self.messages.get();
+        }
+        let bytes = 4_u64.pow(bytes_max.max(1).ilog(4));
+        let mut small = self.small.lock();
+        if let Some(producer) = small.get(&bytes) {
+            return producer.get();
+        }
+        let mut config = self.messages.config.clone();
+        config.set("batch.size", bytes.to_string());
+        match create_producer(&config, self.messages.reporter.clone()) {
+            Ok(producer) => small.entry(bytes).or_insert(producer).get(),
+            Err(_) => self.messages.get(),
+        }
+    }
 }
 
 /// An idempotent producer. After a fatal error, such as a gap in its sequence numbers, it is replaced by a new one.
@@ -122,8 +152,8 @@ pub(crate) fn check_properties(properties: &BTreeMap<String, String>) -> Result<
 }
 
 impl Clients {
-    pub(super) fn new(settings: KafkaSettings) -> Clients {
-        Clients { settings: Arc::new(settings), reporter: Reporter::default() }
+    pub(super) fn new(settings: KafkaSettings, context: BrokerContext) -> Clients {
+        Clients { settings: Arc::new(settings), context, reporter: Reporter::default() }
     }
 
     fn config(&self, defaults: &[(&str, &str)]) -> ClientConfig {
@@ -146,6 +176,7 @@ impl Clients {
         Ok(Producers {
             messages: create_producer(&config, self.reporter.clone())?,
             control: create_producer(&config, watching)?,
+            small: Mutex::default(),
             is_down,
         })
     }
@@ -163,15 +194,24 @@ impl Clients {
         group: &str,
         context: C,
     ) -> Result<OffLoop<StreamConsumer<C>>, BackendError> {
-        let mut config = self.config(&CONSUMER_DEFAULTS);
+        let mut defaults = CONSUMER_DEFAULTS.to_vec();
+        if self.settings.properties.get("group.protocol").is_none_or(|name| !name.eq_ignore_ascii_case("consumer")) {
+            defaults.extend(CLASSIC_GROUP_DEFAULTS);
+        }
+        let mut config = self.config(&defaults);
         config.set("group.id", group).set("auto.offset.reset", "earliest").set("enable.partition.eof", "true");
         config.set("enable.auto.commit", "false").set("enable.auto.offset.store", "false");
         config.create_with_context(context).map(OffLoop::new).map_err(|error| self.failed(&error))
     }
 
-    /// A consumer of the only partition of one of our topics, which commits nothing.
+    /// librdkafka needs a group even for a consumer that never joins it.
+    pub(super) fn reader_group(&self) -> String {
+        self.context.installation.singleton("reader")
+    }
+
+    /// A consumer of the first partition of one of our topics, which commits nothing.
     pub(super) fn reader(&self, topic: &str, from: Offset) -> Result<OffLoop<StreamConsumer<Reporter>>, BackendError> {
-        let consumer = self.consumer(&format!("{INTERNAL_PREFIX}reader"), self.reporter.clone())?;
+        let consumer = self.consumer(&self.reader_group(), self.reporter.clone())?;
         let mut partitions = TopicPartitionList::new();
         let assigned = partitions.add_partition_offset(topic, 0, from).and_then(|()| consumer.assign(&partitions));
         assigned.map(|()| consumer).map_err(|error| self.failed(&error))
@@ -215,6 +255,10 @@ impl Clients {
                 let message = "Kafka refuses the message; a compacted topic needs an ordering key";
                 queue_engine::QueueError::Invalid(message.to_owned()).into()
             }
+            Some(GaplessGuarantee) => {
+                KIND.unavailable("it refused this message's batch, but stored a later message of its key")
+            }
+            Some(InvalidTimestamp) => KIND.unavailable("the topic refuses the time of the message; check the clocks"),
             Some(
                 AllBrokersDown
                 | QueueFull

@@ -2,16 +2,16 @@
 //!
 //! The broker compacts late, so the owner of a subscription keeps an index of the keys that have no tombstone.
 
+use super::Kafka;
 use super::clients::{Clients, KIND, OffLoop, Reporter};
 use super::records::{confirmed, received};
-use super::topics::Purpose;
-use super::{Kafka, dead_topic};
+use crate::layout::{Purpose, dead_topic};
 use async_trait::async_trait;
 use parking_lot::Mutex;
 use queue_backend::BackendError;
 use queue_backend::limits::PULL_BYTES_MAX;
 use queue_broker::limits::{BATCH_MESSAGES, BROKER_DEADLINE};
-use queue_broker::{DeadLetterScan, Queue, ReceivedMessage};
+use queue_broker::{DeadLetterScan, LossReason, Queue, ReceivedMessage};
 use rdkafka::consumer::StreamConsumer;
 use rdkafka::error::KafkaError;
 use rdkafka::message::BorrowedMessage;
@@ -27,6 +27,7 @@ use xxhash_rust::xxh3::xxh3_128;
 pub(super) struct Index {
     /// Tells a subscription from an earlier one of the same name, and so its topic too.
     generation: u32,
+    topic_id: Option<u64>,
     /// Offsets by the hashes of the keys.
     offsets: HashMap<u128, i64>,
     next: i64,
@@ -79,14 +80,21 @@ fn key_hash(record: &BorrowedMessage<'_>) -> u128 {
 pub(super) async fn refresh(kafka: &Kafka, queue: &Queue) -> Result<Arc<Mutex<Index>>, BackendError> {
     // Tombstones are kept for a day. An index that missed some, while another replica was the owner, starts over.
     const AGE_MAX: std::time::Duration = std::time::Duration::from_secs(3_600);
-    let topic = dead_topic(&queue.name);
+    let topic = dead_topic(kafka.installation(), &queue.name);
+    let topic_id = kafka.topics.id(&topic).await?;
+    let losses = &kafka.clients.context.losses;
     let (low, high) = kafka.topics.watermarks(vec![topic.clone()]).await?.into_values().next().unwrap_or_default();
     let index = kafka.dead_indexes.lock().entry(queue.name.clone()).or_default().clone();
     let from = {
         let mut index = index.lock();
         let is_stale = index.read_at.replace(Instant::now()).is_none_or(|at| at.elapsed() > AGE_MAX);
-        if is_stale || index.generation != queue.generation || index.next > high {
-            *index = Index { generation: queue.generation, read_at: index.read_at, ..Index::default() };
+        let is_obsolete = is_stale || index.generation != queue.generation;
+        let is_replaced = index.topic_id != topic_id || index.next > high;
+        if is_replaced && !is_obsolete && index.len() > 0 {
+            losses.report(&topic, LossReason::Deleted, index.len());
+        }
+        if is_obsolete || is_replaced {
+            *index = Index { topic_id, generation: queue.generation, read_at: index.read_at, ..Index::default() };
         }
         index.next.max(low)
     };
@@ -102,6 +110,10 @@ pub(super) async fn refresh(kafka: &Kafka, queue: &Queue) -> Result<Arc<Mutex<In
         }
         index.lock().next = high;
     }
+    let removed_count = index.lock().offsets.extract_if(|_, offset| *offset < low).count();
+    if removed_count > 0 {
+        losses.report(&topic, LossReason::Retention, removed_count as u64);
+    }
     Ok(index)
 }
 
@@ -116,14 +128,14 @@ pub(super) struct Scan {
 
 impl Scan {
     pub(super) async fn begin(kafka: &Kafka, queue: &Queue) -> Result<Scan, BackendError> {
-        let topic = dead_topic(&queue.name);
+        let topic = dead_topic(kafka.installation(), &queue.name);
         let index = refresh(kafka, queue).await?;
         let offsets = {
             let index = index.lock();
             index.offsets.values().min().copied().unwrap_or(0)..index.offsets.values().max().map_or(0, |last| last + 1)
         };
         let reader = RangeReader::new(&kafka.clients, &topic, offsets)?;
-        Ok(Scan { topic, index, reader, producer: kafka.producers.messages.get(), keys: HashMap::new() })
+        Ok(Scan { topic, index, reader, producer: kafka.producers.control.get(), keys: HashMap::new() })
     }
 }
 
@@ -153,7 +165,7 @@ impl DeadLetterScan for Scan {
             .filter_map(|tag| self.keys.get(tag))
             .map(|key| {
                 self.producer
-                    .send_result(FutureRecord::<[u8], [u8]>::to(&self.topic).key(key))
+                    .send_result(FutureRecord::<[u8], [u8]>::to(&self.topic).partition(0).key(key))
                     .map_err(|(error, _)| error)
             })
             .collect();

@@ -1,8 +1,10 @@
 //! The committed offsets of a group: reading them, counting what lies beyond them, and moving them.
 
+use super::Kafka;
+use super::audit::PartitionState;
 use super::clients::{Clients, KIND};
 use super::topics::{KafkaPartition, POLL_INTERVAL, Watermarks};
-use super::{Kafka, read_topics};
+use super::verify::RULES_AGE_MAX;
 use crate::progress::Progress;
 use queue_backend::{BackendError, Capability};
 use queue_broker::Queue;
@@ -11,10 +13,11 @@ use queue_engine::TopicPosition;
 use rdkafka::consumer::{CommitMode, Consumer, ConsumerContext, StreamConsumer};
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 use rdkafka::{Offset, TopicPartitionList};
+use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 use std::time::Instant;
 
-/// The progress in each partition, sorted.
+/// The progress in each partition.
 pub(super) type Positions = Vec<(KafkaPartition, Progress)>;
 
 fn partition_list<'p>(
@@ -71,9 +74,25 @@ fn read_committed<C: ConsumerContext + 'static>(
         let metadata = basics::contain_panic(|| element.metadata()).unwrap_or_default();
         positions.push(((element.topic().to_owned(), element.partition()), Progress::resume(offset, metadata)));
     }
-    // The consumer finds a record's partition by binary search.
-    positions.sort_by(|left, right| left.0.cmp(&right.0));
     Ok(positions)
+}
+
+/// Commits the beginning of each partition for which a new queue's group has no offset. Without an offset, nothing would show
+/// that retention has removed messages before the first pull.
+pub(super) async fn commit_beginning(kafka: &Kafka, queue: &Queue) -> Result<(), BackendError> {
+    let group = kafka.installation().source(queue);
+    let watermarks = kafka.topics.watermarks(kafka.read_topics(queue)).await?;
+    let owned = kafka.clients.consumer(&group, kafka.clients.reporter.clone())?;
+    let consumer = Arc::clone(&owned);
+    let mut positions = committed(&kafka.clients, &consumer, watermarks.keys().cloned().collect()).await?;
+    positions.retain(|(_, progress)| progress.next().is_none());
+    for (partition, progress) in &mut positions {
+        progress.pass(watermarks.get(partition).map_or(0, |(low, _)| *low));
+    }
+    if positions.is_empty() {
+        return Ok(());
+    }
+    kafka.clients.blocking(move || consumer.commit(&to_commit(&positions)?, CommitMode::Sync)).await
 }
 
 /// The offsets to commit; empty if nothing has been fetched.
@@ -88,29 +107,40 @@ pub(super) fn to_commit(positions: &Positions) -> KafkaResult<TopicPartitionList
     Ok(list)
 }
 
-/// Counts the messages of a queue that no session has fetched.
+/// Counts the messages of a queue that no session has fetched, and reports those that the broker has removed.
 pub(super) async fn waiting(kafka: &Kafka, queue: &Queue) -> Result<u64, BackendError> {
-    let watermarks = kafka.topics.watermarks(read_topics(queue)).await?;
+    let audit = kafka.audit(queue);
+    let topic_ids = topic_ids(kafka, queue).await?;
+    let gap_counts = audit.lock().gap_counts();
+    let watermarks = kafka.topics.watermarks(kafka.read_topics(queue)).await?;
     let running = kafka.running.lock().get(&queue.name).and_then(Weak::upgrade);
+    let mut positions = running.map(|positions| positions.lock().clone()).unwrap_or_default();
     // A session that shares its group with native consumers knows only some partitions.
-    if let Some(positions) =
-        running.as_ref().map(|positions| positions.lock()).filter(|all| all.len() == watermarks.len())
-    {
-        return Ok(count_waiting(&watermarks, &positions));
+    if positions.len() != watermarks.len() {
+        let consumer = kafka.clients.consumer(&kafka.installation().source(queue), kafka.clients.reporter.clone())?;
+        positions = committed(&kafka.clients, &consumer, watermarks.keys().cloned().collect()).await?;
     }
-    let consumer = kafka.clients.consumer(&queue.name, kafka.clients.reporter.clone())?;
-    Ok(count_waiting(&watermarks, &committed(&kafka.clients, &consumer, watermarks.keys().cloned().collect()).await?))
+    let mut total = 0;
+    for (partition, progress) in &mut positions {
+        let Some(&(low, high)) = watermarks.get(partition) else { continue };
+        progress.identify(topic_ids.get(&partition.0).copied());
+        let gap_count = gap_counts.get(partition).copied().unwrap_or(0);
+        let is_compacted = gap_count > 0 && kafka.topics.rules(&partition.0, RULES_AGE_MAX).await?.is_compacted();
+        audit.lock().observe_partition(partition, &PartitionState { progress, low, high, gap_count, is_compacted });
+        total += progress.waiting(low, high);
+    }
+    Ok(total)
 }
 
-/// Sums the waiting messages of the partitions whose watermarks are known.
-fn count_waiting(watermarks: &Watermarks, positions: &Positions) -> u64 {
-    let mut total = 0;
-    for (partition, progress) in positions {
-        if let Some(&(low, high)) = watermarks.get(partition) {
-            total += progress.waiting(low, high);
-        }
+/// Reads the ids of the existing topics of a queue, and reports a topic that was deleted.
+pub(super) async fn topic_ids(kafka: &Kafka, queue: &Queue) -> Result<HashMap<String, u64>, BackendError> {
+    let mut ids = HashMap::new();
+    for topic in kafka.read_topics(queue) {
+        let id = kafka.topics.id(&topic).await?;
+        kafka.audit(queue).lock().observe_topic(&topic, id);
+        ids.extend(id.map(|id| (topic, id)));
     }
-    total
+    Ok(ids)
 }
 
 /// Commits a new position for a group without members. Retries that are due are dropped.
@@ -118,9 +148,9 @@ pub(super) async fn seek(kafka: &Kafka, queue: &Queue, to: TopicPosition) -> Res
     if matches!(to, TopicPosition::Sequence(_)) {
         return Err(KIND.unsupported(Capability::SequencePositions));
     }
-    let watermarks = kafka.topics.watermarks(read_topics(queue)).await?;
+    let watermarks = kafka.topics.watermarks(kafka.read_topics(queue)).await?;
     let topic = queue.topic.clone();
-    let owned = kafka.clients.consumer(&queue.name, kafka.clients.reporter.clone())?;
+    let owned = kafka.clients.consumer(&kafka.installation().source(queue), kafka.clients.reporter.clone())?;
     let consumer = Arc::clone(&owned);
     if kafka.clients.blocking(move || commit_position(&consumer, &watermarks, topic.as_deref(), to)).await? {
         Ok(())

@@ -1,66 +1,63 @@
 //! Creates, inspects and deletes topics. A topic that exists is used as it is.
 
-use super::clients::{Clients, KIND, MESSAGE_BYTES_MAX, Reporter};
-use basics::{ByteSize, KIB};
+use super::admin::{AdminError, Description, NewTopic, Request};
+use super::clients::{Clients, KIND, MESSAGE_BYTES_MAX, OffLoop, Reporter};
+use crate::layout::{Purpose, REPLICAS};
 use parking_lot::Mutex;
 use queue_backend::BackendError;
 use queue_broker::limits::BROKER_DEADLINE;
-use rdkafka::admin::{AdminOptions, NewTopic, ResourceSpecifier, TopicReplication, TopicResult};
+use rdkafka::admin::{AdminClient, AdminOptions, ResourceSpecifier};
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 use rdkafka::producer::{FutureProducer, Producer};
 use std::collections::{BTreeMap, HashMap};
-use std::sync::Once;
+use std::sync::{Arc, Once};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-const REPLICAS: usize = 3;
 /// How often a new topic is looked up until it has its leaders, or a group until it is empty.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// Every topic is taken to accept a message of this length.
-const SMALL_BYTES: u64 = 16 * KIB;
-/// What our headers and the batch around a message add to it.
-const OVERHEAD_BYTES: u64 = KIB;
-/// How long a topic's limit on messages is remembered.
-const LIMIT_AGE_MAX: Duration = Duration::from_secs(60);
+/// How long a consumer interrupts its work to check its topic. It checks again later.
+pub(super) const CHECK_DEADLINE: Duration = Duration::from_secs(1);
+/// Limits on messages that are tried in turn for a new internal topic: ours, and those that hosted clusters allow.
+const MESSAGE_LIMITS: [&str; 5] = [MESSAGE_BYTES_MAX, "20971520", "8388608", "4194304", "2097152"];
+/// Topics whose rules are remembered. At the limit all are forgotten.
+const RULES_MAX: usize = 10_000;
 
 /// A topic and one of its partitions.
 pub(super) type KafkaPartition = (String, i32);
 /// The first offset of each partition, and the one after its last.
 pub(super) type Watermarks = BTreeMap<KafkaPartition, (i64, i64)>;
 
-/// What a topic is for, which decides its settings.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Purpose {
-    /// A publisher's topic, with the broker's defaults.
-    Messages,
-    /// Retries and delayed messages, which are kept for 30 days.
-    Waiting,
-    /// Dead letters and the catalogue, which are kept until their keys are written again.
-    Compacted,
-    /// Announcements, which are kept for an hour.
-    Announcements,
+/// The settings of a topic, and the user's rights on it.
+#[derive(Debug)]
+pub(super) struct TopicRules {
+    /// `None` if the topic is missing.
+    pub(super) description: Option<Description>,
+    /// Empty if the user may not read them.
+    pub(super) settings: HashMap<String, String>,
 }
 
-impl Purpose {
-    fn settings(self) -> &'static [(&'static str, &'static str)] {
-        const LARGE: (&str, &str) = ("max.message.bytes", MESSAGE_BYTES_MAX);
-        match self {
-            Purpose::Messages => &[],
-            Purpose::Waiting => {
-                &[LARGE, ("cleanup.policy", "delete"), ("retention.ms", "2592000000"), ("retention.bytes", "-1")]
-            }
-            Purpose::Compacted => &[LARGE, ("cleanup.policy", "compact")],
-            Purpose::Announcements => {
-                &[("cleanup.policy", "delete"), ("retention.ms", "3600000"), ("segment.ms", "14400000")]
-            }
-        }
+impl TopicRules {
+    /// The value of a numeric setting; `None` if it is unknown, or -1 for no limit.
+    pub(super) fn limit(&self, name: &str) -> Option<u64> {
+        self.settings.get(name)?.parse().ok()
+    }
+
+    pub(super) fn message_bytes_max(&self) -> u64 {
+        self.limit("max.message.bytes").unwrap_or(u64::MAX)
+    }
+
+    pub(super) fn is_compacted(&self) -> bool {
+        self.settings.get("cleanup.policy").is_some_and(|policy| policy.contains("compact"))
     }
 }
 
 pub(super) struct Topics {
     clients: Clients,
     metadata: FutureProducer<Reporter>,
-    limits: Mutex<HashMap<String, (Instant, u64)>>,
+    /// Reads settings. It is made at its first use, since it has threads and connections of its own.
+    admin: Mutex<Option<Arc<OffLoop<AdminClient<Reporter>>>>>,
+    rules: Mutex<HashMap<String, (Instant, Arc<TopicRules>)>>,
     small_warning: Once,
 }
 
@@ -105,7 +102,7 @@ fn options() -> AdminOptions {
 
 impl Topics {
     pub(super) fn new(clients: Clients, metadata: FutureProducer<Reporter>) -> Topics {
-        Topics { clients, metadata, limits: Mutex::default(), small_warning: Once::new() }
+        Topics { clients, metadata, admin: Mutex::default(), rules: Mutex::default(), small_warning: Once::new() }
     }
 
     async fn look_up(&self, topic: &str) -> Result<TopicLookup, BackendError> {
@@ -114,90 +111,147 @@ impl Topics {
         self.clients.blocking(move || look_up(&client, &topic)).await
     }
 
-    /// Creates the topics that are missing, and waits until they can be written.
-    pub(super) async fn ensure(&self, topics: &[(&str, Purpose)]) -> Result<(), BackendError> {
-        let mut missing = Vec::new();
-        let mut broker_count = 1;
-        for (topic, purpose) in topics {
-            let found = self.look_up(topic).await?;
-            broker_count = found.broker_count;
-            if found.partitions.is_none() {
-                missing.push((*topic, *purpose));
-            }
+    fn shared_admin(&self) -> Result<Arc<OffLoop<AdminClient<Reporter>>>, BackendError> {
+        match &mut *self.admin.lock() {
+            Some(admin) => Ok(admin.clone()),
+            missing => Ok(missing.insert(Arc::new(self.clients.admin()?)).clone()),
         }
-        if missing.is_empty() {
+    }
+
+    /// Makes an admin request on a blocking thread. The inner result is the broker's.
+    pub(super) async fn request<T: Send + 'static>(
+        &self,
+        send: impl FnOnce(Request<'_>) -> Result<T, AdminError> + Send + 'static,
+    ) -> Result<Result<T, AdminError>, BackendError> {
+        let client = self.metadata.clone();
+        self.clients.blocking(move || Ok(Request::new(&client, BROKER_DEADLINE / 2).and_then(send))).await
+    }
+
+    /// `None` if the topic is missing.
+    pub(super) async fn describe(&self, topic: &str) -> Result<Option<Description>, BackendError> {
+        let name = topic.to_owned();
+        let described = self.request(move |request| request.describe_topic(&name)).await?;
+        described.map_err(|error| {
+            KIND.unavailable(self.clients.explained(format!("cannot describe the topic {topic}: {error}")))
+        })
+    }
+
+    /// The id that tells a topic from an earlier one of the same name; `None` if it is missing.
+    pub(super) async fn id(&self, topic: &str) -> Result<Option<u64>, BackendError> {
+        Ok(self.describe(topic).await?.map(|found| found.id))
+    }
+
+    /// Creates a topic if it is missing, and waits until it can be written.
+    pub(super) async fn ensure(&self, topic: &str, purpose: Purpose) -> Result<(), BackendError> {
+        if self.describe(topic).await?.is_some() {
             return Ok(());
         }
-        let settings = &self.clients.settings;
-        let mut created = self.create(&missing, settings.replication_factor.map_or(REPLICAS, usize::from)).await?;
-        // Kafka refuses three replicas only if fewer brokers have ever joined. The URL tells whether more are expected.
-        let replicas = broker_count.max(settings.addresses().len());
-        if settings.replication_factor.is_none() && replicas < REPLICAS && created.iter().any(is_replication_refused) {
-            self.small_warning
-                .call_once(|| tracing::warn!(replicas, "the cluster is too small for three replicas of each topic"));
-            created = self.create(&missing, replicas).await?;
-        }
-        self.all_done(Ok(created), RDKafkaErrorCode::TopicAlreadyExists, "create the topic")?;
+        self.create(self.new_topic(topic, purpose), purpose).await?;
         let end = Instant::now() + BROKER_DEADLINE;
-        for (topic, _) in missing {
-            while !self.look_up(topic).await?.has_leaders {
-                if Instant::now() > end {
-                    return Err(KIND.unavailable(format!("the new topic {topic} has no leader yet")));
-                }
-                sleep(POLL_INTERVAL).await;
+        while !self.look_up(topic).await?.has_leaders {
+            if Instant::now() > end {
+                return Err(KIND.unavailable(format!("the new topic {topic} has no leader yet")));
             }
+            sleep(POLL_INTERVAL).await;
         }
         Ok(())
     }
 
-    async fn create(&self, topics: &[(&str, Purpose)], replicas: usize) -> Result<Vec<TopicResult>, BackendError> {
-        let partitions = self.clients.settings.partitions.map_or(-1, i32::from);
-        // With one replica in sync, `acks=all` would confirm a message that only one broker has.
-        let in_sync = (replicas >= REPLICAS).then_some(("min.insync.replicas", "2"));
-        let new = Vec::from_iter(topics.iter().map(|(name, purpose)| NewTopic {
-            name,
-            num_partitions: if *purpose == Purpose::Messages { partitions } else { 1 },
-            replication: TopicReplication::Fixed(i32::try_from(replicas).unwrap_or(1)),
-            config: purpose.settings().iter().copied().chain(in_sync).collect(),
-        }));
-        let admin = self.clients.admin()?;
-        let created = admin.create_topics(&new, &options());
-        created.await.map_err(|error| self.clients.failed(&error))
+    /// Fails if the broker would refuse to create a topic.
+    pub(super) async fn check_creation(&self, topic: &str, purpose: Purpose) -> Result<(), BackendError> {
+        self.create(NewTopic { is_dry_run: true, ..self.new_topic(topic, purpose) }, purpose).await
     }
 
-    pub(super) async fn delete(&self, topics: &[&str]) -> Result<(), BackendError> {
-        let admin = self.clients.admin()?;
-        let deleted = admin.delete_topics(topics, &options());
-        self.all_done(deleted.await, RDKafkaErrorCode::UnknownTopicOrPartition, "delete the topic")
+    fn new_topic(&self, topic: &str, purpose: Purpose) -> NewTopic {
+        let settings = &self.clients.settings;
+        NewTopic {
+            name: topic.to_owned(),
+            partitions: if purpose == Purpose::Messages { settings.partitions.map_or(-1, i32::from) } else { 1 },
+            replicas: settings.replication_factor.map_or(REPLICAS, usize::from),
+            settings: Vec::new(),
+            is_dry_run: false,
+        }
     }
 
-    /// Deletes a group, as soon as its last member has left.
+    /// Creates a topic with the best settings that the cluster's policy allows.
+    async fn create(&self, mut topic: NewTopic, purpose: Purpose) -> Result<(), BackendError> {
+        use RDKafkaErrorCode::{
+            InvalidConfig, InvalidReplicationFactor, InvalidTopic, PolicyViolation, TopicAlreadyExists,
+        };
+        let mut candidates = candidate_settings(purpose).into_iter();
+        let mut settings = candidates.next().unwrap_or_default();
+        let error = loop {
+            let mut attempt = NewTopic { settings: settings.clone(), ..topic.clone() };
+            // With one replica in sync, `acks=all` would confirm a message that only one broker has.
+            attempt.settings.extend((topic.replicas >= REPLICAS).then_some(("min.insync.replicas", "2")));
+            let Err(error) = self.request(move |request| request.create_topic(&attempt)).await? else { return Ok(()) };
+            match error.code {
+                TopicAlreadyExists => return Ok(()),
+                InvalidReplicationFactor => match self.smaller_replication(&topic).await? {
+                    Some(replicas) => topic.replicas = replicas,
+                    None => break error,
+                },
+                PolicyViolation | InvalidConfig => match candidates.next() {
+                    Some(next) => settings = next,
+                    None => break error,
+                },
+                _ => break error,
+            }
+        };
+        let name = topic.name;
+        if error.code == InvalidTopic {
+            let message = format!("Kafka refuses the name {name}; no two topics may differ only in `.` and `_`");
+            return Err(queue_engine::QueueError::Invalid(message).into());
+        }
+        Err(KIND.unavailable(format!("cannot create the topic {name}: {error}")))
+    }
+
+    /// Kafka refuses three replicas only if fewer brokers have ever joined. The URL tells whether more are expected.
+    async fn smaller_replication(&self, topic: &NewTopic) -> Result<Option<usize>, BackendError> {
+        let settings = &self.clients.settings;
+        let replicas = self.look_up(&topic.name).await?.broker_count.max(settings.addresses().len());
+        if settings.replication_factor.is_some() || replicas >= topic.replicas {
+            return Ok(None);
+        }
+        self.small_warning
+            .call_once(|| tracing::warn!(replicas, "the cluster is too small for three replicas of each topic"));
+        Ok(Some(replicas))
+    }
+
+    pub(super) async fn delete(&self, topic: &str) -> Result<(), BackendError> {
+        self.rules.lock().remove(topic);
+        let admin = self.clients.admin()?;
+        let deleted = admin.delete_topics(&[topic], &options());
+        match deleted.await.map_err(|error| self.clients.failed(&error))?.pop() {
+            None | Some(Ok(_) | Err((_, RDKafkaErrorCode::UnknownTopicOrPartition))) => Ok(()),
+            Some(Err((_, code))) => Err(KIND.unavailable(format!("cannot delete the topic {topic}: {code}"))),
+        }
+    }
+
+    /// Deletes a group, as soon as its last member has left. One that has other members or may not be deleted is kept.
     pub(super) async fn delete_group(&self, group: &str) -> Result<(), BackendError> {
+        use RDKafkaErrorCode::{GroupAuthorizationFailed, GroupIdNotFound, NonEmptyGroup};
+        // A shared client would keep asking a coordinator that has moved.
         let admin = self.clients.admin()?;
         let end = Instant::now() + BROKER_DEADLINE / 2;
         loop {
             let deleted = admin.delete_groups(&[group], &options());
-            match self.all_done(deleted.await, RDKafkaErrorCode::GroupIdNotFound, "delete the group") {
-                Err(_) if Instant::now() < end => sleep(4 * POLL_INTERVAL).await,
-                outcome => return outcome,
+            let Some(Err((_, code))) = deleted.await.map_err(|error| self.clients.failed(&error))?.pop() else {
+                return Ok(());
+            };
+            match code {
+                GroupIdNotFound => return Ok(()),
+                _ if code != GroupAuthorizationFailed && Instant::now() < end => sleep(4 * POLL_INTERVAL).await,
+                GroupAuthorizationFailed | NonEmptyGroup => {
+                    tracing::warn!(
+                        group,
+                        error = code.to_string().as_str(),
+                        "the group of a deleted subscription stays"
+                    );
+                    return Ok(());
+                }
+                _ => return Err(KIND.unavailable(format!("cannot delete the group {group}: {code}"))),
             }
-        }
-    }
-
-    fn all_done(
-        &self,
-        results: KafkaResult<Vec<Result<String, (String, RDKafkaErrorCode)>>>,
-        harmless: RDKafkaErrorCode,
-        action: &str,
-    ) -> Result<(), BackendError> {
-        let results = results.map_err(|error| self.clients.failed(&error))?;
-        match results.into_iter().filter_map(Result::err).find(|(_, code)| *code != harmless) {
-            Some((name, RDKafkaErrorCode::InvalidTopic)) => Err(queue_engine::QueueError::Invalid(format!(
-                "Kafka refuses the name {name}; no two topics may differ only in `.` and `_`"
-            ))
-            .into()),
-            Some((name, code)) => Err(KIND.unavailable(format!("cannot {action} {name}: {code}"))),
-            None => Ok(()),
         }
     }
 
@@ -217,42 +271,46 @@ impl Topics {
             .await
     }
 
-    pub(super) async fn check_size(&self, topic: &str, bytes: u64) -> Result<(), BackendError> {
-        if bytes <= SMALL_BYTES {
-            return Ok(());
+    /// The rules of a topic, read at most `age_max` ago.
+    pub(super) async fn rules(&self, topic: &str, age_max: Duration) -> Result<Arc<TopicRules>, BackendError> {
+        if let Some((read_at, rules)) = self.rules.lock().get(topic)
+            && read_at.elapsed() < age_max
+        {
+            return Ok(rules.clone());
         }
-        let known = {
-            let mut limits = self.limits.lock();
-            limits.retain(|_, (at, _)| at.elapsed() < LIMIT_AGE_MAX);
-            limits.get(topic).map(|(_, limit)| *limit)
-        };
-        let limit = match known {
-            Some(limit) => limit,
-            None => self.read_limit(topic).await?,
-        };
-        if bytes + OVERHEAD_BYTES > limit {
-            return Err(BackendError::TooLarge {
-                backend: KIND,
-                reason: format!("max.message.bytes of the topic is {}", ByteSize(limit)),
-            });
+        let description = self.describe(topic).await?;
+        if description.is_none() {
+            return Ok(Arc::new(TopicRules { description, settings: HashMap::new() }));
         }
-        Ok(())
-    }
-
-    async fn read_limit(&self, topic: &str) -> Result<u64, BackendError> {
-        let admin = self.clients.admin()?;
         let resources = [ResourceSpecifier::Topic(topic)];
-        let options = options();
-        let described = admin.describe_configs(&resources, &options);
-        let described = described.await.map_err(|error| self.clients.failed(&error))?.pop().and_then(Result::ok);
-        let limit = described.and_then(|config| config.get("max.message.bytes")?.value.as_ref()?.parse().ok());
-        let limit = limit.ok_or_else(|| KIND.unavailable(format!("cannot read the settings of the topic {topic}")))?;
-        self.limits.lock().insert(topic.to_owned(), (Instant::now(), limit));
-        Ok(limit)
+        let admin = self.shared_admin()?;
+        let described = admin.describe_configs(&resources, &options());
+        // After a timeout, the client would keep using a connection that has gone silent.
+        let described = described.await.inspect_err(|_| *self.admin.lock() = None);
+        // rdkafka reports a refusal as a topic without settings.
+        let resources = described.map_err(|error| self.clients.failed(&error))?;
+        let entries = resources.into_iter().flatten().flat_map(|resource| resource.entries);
+        let settings = entries.filter_map(|entry| Some((entry.name, entry.value?))).collect();
+        let rules = Arc::new(TopicRules { description, settings });
+        let mut known = self.rules.lock();
+        if known.len() >= RULES_MAX {
+            known.clear();
+        }
+        known.insert(topic.to_owned(), (Instant::now(), rules.clone()));
+        Ok(rules)
     }
 }
 
-/// Whether the broker refused a topic's replication factor.
-fn is_replication_refused(result: &TopicResult) -> bool {
-    matches!(result, Err((_, RDKafkaErrorCode::InvalidReplicationFactor)))
+/// The settings to try for a new topic, from the best to the bare essentials.
+fn candidate_settings(purpose: Purpose) -> Vec<Vec<(&'static str, &'static str)>> {
+    let all = purpose.settings();
+    let limits: &[&str] = if purpose.holds_copies() { &MESSAGE_LIMITS } else { &[] };
+    let mut candidates = Vec::new();
+    for count in (1..=all.len()).rev() {
+        for limit in limits {
+            candidates.push([&all[..count], &[("max.message.bytes", *limit)]].concat());
+        }
+        candidates.push(all[..count].to_vec());
+    }
+    candidates
 }

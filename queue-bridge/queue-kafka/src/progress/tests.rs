@@ -53,3 +53,27 @@ fn a_partition_that_starts_over_is_delivered_from_its_beginning() {
     assert_eq!(fetch(&mut progress, 0..60).len(), 60);
     assert_eq!(progress.fetched(3), FetchAction::Rewound);
 }
+
+#[test]
+fn a_commit_counts_only_for_the_topic_that_it_was_made_for() {
+    let mut progress = Progress::resume(None, "");
+    progress.identify(Some(7));
+    fetch(&mut progress, 100..104);
+    progress.settle(102);
+    let (mut same, _) = after_failover(&progress);
+    assert!(!same.identify(Some(7)));
+    assert_eq!(same.unread_below(110), [100..102, 103..110]);
+    let (mut recreated, _) = after_failover(&progress);
+    assert!(recreated.identify(Some(8)));
+    assert_eq!(recreated.next(), Some(0));
+    assert_eq!(fetch(&mut recreated, 0..150).len(), 150);
+}
+
+#[test]
+fn a_rebalance_repeats_no_record() {
+    let mut progress = Progress::resume(None, "");
+    fetch(&mut progress, 0..5);
+    progress.begin_replay();
+    assert_eq!(fetch(&mut progress, 0..7), [5, 6]);
+    assert_eq!(progress.open_count(), 7);
+}

@@ -7,14 +7,16 @@
 //! The broker sends up to the prefetch whatever their size. When they do not fit into memory, the rest are dropped here
 //! unacknowledged, and fetched again once the session has settled the first ones, or has only slow ones left.
 
+use super::RabbitMq;
+use super::deliveries::{received, received_by_subscription, return_count};
+use super::layout::{Absence, Declarer, Layout};
 use super::link::guarded;
-use super::{RabbitMq, layout};
 use crate::connection::{close, lost, queued, within};
 use crate::error::RabbitError;
-use crate::properties::{SEQUENCE_HEADER, read_message, read_sequence};
+use crate::properties::read_message;
 use crate::topology::look_up;
 use crate::unreadable::{self, Search};
-use basics::{Clock, Timestamp};
+use basics::Clock;
 use futures_util::{FutureExt, StreamExt};
 use lapin::message::Delivery;
 use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicQosOptions, BasicRejectOptions};
@@ -22,8 +24,8 @@ use lapin::types::FieldTable;
 use lapin::{Channel, Connection, Consumer};
 use queue_backend::BackendError;
 use queue_broker::limits::{BATCH_MESSAGES, BROKER_DEADLINE};
-use queue_broker::{Destination, Envelope, OutgoingMessage, ReceivedMessage, Session};
-use queue_engine::{DeadReason, HeaderValue};
+use queue_broker::{Destination, Envelope, OutgoingMessage, Session};
+use queue_engine::DeadReason;
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::time::timeout;
@@ -33,12 +35,15 @@ use tokio::time::timeout;
 const BACKLOG_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a session has nothing to lease before it gets the dropped deliveries again.
 const STARVED_AFTER: Duration = Duration::from_secs(2);
-/// Headers that a quorum queue adds to a redelivery.
-const REDELIVERY_HEADERS: [&str; 2] = ["x-delivery-count", "x-acquired-count"];
+/// A message that has returned to its queue this often is replaced by a copy. A single deployment then copies nothing. Under
+/// a delivery limit of 1, the message becomes a dead letter instead.
+const RENEWAL_COUNT: i64 = 2;
 
 /// The state of one connection.
 struct Feed<'s> {
     session: &'s Session,
+    layout: &'s Layout,
+    renewal_count: i64,
     prefetch: u16,
     /// Added to delivery tags, so that those of a session's later connections are new.
     tag_base: u64,
@@ -72,6 +77,8 @@ pub(super) async fn run(broker: &RabbitMq, session: &Session) -> Result<(), Back
         let (unacknowledged, consumers) = Default::default();
         let mut feed = Feed {
             session,
+            layout: &broker.layout,
+            renewal_count: RENEWAL_COUNT,
             prefetch,
             tag_base,
             highest_tag: 0,
@@ -87,6 +94,7 @@ pub(super) async fn run(broker: &RabbitMq, session: &Session) -> Result<(), Back
         if outcome.is_err() {
             // The broker takes the messages back, so they must not be leased or settled any more.
             session.close();
+            broker.layout.add_known(&broker.layout.source(session.queue()), session.held_count() as u64);
         }
         close(&connection).await;
         match outcome {
@@ -115,20 +123,22 @@ impl Feed<'_> {
     async fn run(&mut self, connection: &Connection) -> Result<Option<u16>, RabbitError> {
         let session = self.session;
         let queue = self.session.queue();
-        let backlog = if queue.takes_backlog { queue.topic.as_deref().map(layout::unrouted) } else { None };
+        let layout = self.layout;
+        let name = layout.source(queue);
+        let backlog = layout.backlog(queue);
+        // Each idle close would count towards the delivery limit of a policy.
+        session.keep_while_idle();
         let open = async {
-            // A quorum queue that another program declared may drop messages after a number of deliveries, and each
-            // idle close would use up one of them.
-            if !layout::ensure_subscription(connection, queue).await? {
-                session.keep_while_idle();
+            if layout.ensure_queue(connection, queue, Absence::Loss).await? != Declarer::ThisVersion {
+                self.renewal_count = 1;
                 tracing::warn!(
-                    queue = queue.name.as_str(),
-                    "another program declared this queue; if it is a quorum queue, a policy must lift its delivery-limit"
+                    queue = name.as_str(),
+                    "this queue was declared elsewhere, so a policy may drop its messages; see `outrigger doctor`"
                 );
             }
             let channel = within("open a channel", connection.create_channel()).await?;
             within("set the prefetch count", channel.basic_qos(self.prefetch, BasicQosOptions::default())).await?;
-            self.consume(&channel, backlog.as_deref().unwrap_or(&queue.name)).await?;
+            self.consume(&channel, backlog.as_deref().unwrap_or(&name)).await?;
             Ok(channel)
         };
         let channel = tokio::select! {
@@ -157,7 +167,7 @@ impl Feed<'_> {
                     let found = guarded(connection, look_up(connection, backlog.as_deref().unwrap_or_default())).await?;
                     // A replica that hangs still holds messages, which the count leaves out.
                     if found.is_none_or(|found| found.message_count() == 0 && found.consumer_count() <= 1) {
-                        guarded(connection, self.consume(&channel, &queue.name)).await?;
+                        guarded(connection, self.consume(&channel, &name)).await?;
                         backlog = None;
                     }
                     session.opened();
@@ -191,7 +201,10 @@ impl Feed<'_> {
             self.largest = self.largest.max(delivery.data.len());
             self.evaluated_count = self.evaluated_count.saturating_add(1);
             let tag = delivery.delivery_tag;
-            let received = received(self.tag_base, delivery);
+            let needs_renewal = return_count(&delivery) >= self.renewal_count;
+            let convert = if self.session.queue().topic.is_some() { received_by_subscription } else { received };
+            let mut received = convert(self.tag_base + tag, delivery);
+            received.needs_renewal = needs_renewal;
             if is_out_of_memory {
                 self.dropped_tags.push(tag);
                 self.dropped = Some(self.dropped == Some(true) || received.message.ordering_key.is_some());
@@ -293,27 +306,10 @@ async fn next_batch(consumers: &mut [Consumer]) -> Result<Vec<Delivery>, RabbitE
     Ok(batch)
 }
 
-/// Converts a delivery. Its routing key is left out when it only names the topic or the queue.
-pub(super) fn received(tag_base: u64, delivery: Delivery) -> ReceivedMessage {
-    let Delivery { delivery_tag, exchange, routing_key, properties, data, .. } = delivery;
-    let is_own_key = !exchange.as_str().is_empty() && exchange != routing_key;
-    let mut message = read_message(&properties, if is_own_key { routing_key.as_str() } else { "" }, data);
-    message.headers.retain(|(name, _)| !REDELIVERY_HEADERS.contains(&name.as_str()));
-    let sequence = read_sequence(&properties).map(|sequence| HeaderValue::Text(sequence.to_string()));
-    message.headers.extend(sequence.map(|sequence| (SEQUENCE_HEADER.to_owned(), sequence)));
-    // A publisher's `timestamp` has whole seconds, and some clients write milliseconds there.
-    let seconds = properties.timestamp().and_then(|seconds| u32::try_from(seconds).ok());
-    ReceivedMessage {
-        tag: tag_base + delivery_tag,
-        message,
-        published_at: seconds.map(|at| Timestamp::from_seconds(at.into())),
-    }
-}
-
 /// Makes dead letters of the messages that the library cannot parse, so that the next session gets past them.
 async fn set_aside_unreadable(broker: &RabbitMq, session: &Session, prefetch: u16) -> Result<(), BackendError> {
-    let queue = &session.queue().name;
-    let destination = Destination::DeadLetters(queue.clone());
+    let queue = &broker.layout.source(session.queue());
+    let destination = Destination::DeadLetters(session.queue().name.clone());
     let mut search = Search::by_consumer(&broker.endpoints, queue, prefetch).await.map_err(RabbitError::from)?;
     while let Some((properties, payload)) = search.next().await.map_err(RabbitError::from)? {
         let now = service::SystemClock::new().now();

@@ -1,97 +1,352 @@
-//! Declares and deletes the exchanges and queues of topics and subscriptions.
+//! Declares, restores and deletes the exchanges, queues and streams of an installation.
 //!
-//! Always true: an exchange or a queue that another program has declared is used as it is. Such a queue gets no binding from us,
-//! and is not deleted.
+//! Always true:
+//! - a queue that we declare dead-letters into a stream, so a policy can move its messages but not drop them;
+//! - an exchange or a queue that another program has declared keeps its arguments and bindings, and such a queue is not deleted;
+//! - nothing is published to the default exchange, because that permission opens every queue of the virtual host.
 
 use crate::connection::within;
-use crate::error::{ACCESS_REFUSED, NOT_FOUND, PRECONDITION_FAILED, RabbitError};
-use crate::topology::{REST, declare_quorum_queue, ensure_queue, ensure_queue_with, message_count, verify_exchange};
-use lapin::options::{ExchangeDeclareOptions, ExchangeDeleteOptions, QueueBindOptions, QueueDeleteOptions};
+use crate::error::{ACCESS_REFUSED, PRECONDITION_FAILED, RabbitError};
+use crate::topology::{
+    Binding, REST, declare_exchange, declare_quorum_queue, declare_stream, delete_exchange, delete_queue, has_exchange,
+    message_count, open_channel,
+};
+use lapin::options::{ExchangeBindOptions, ExchangeDeclareOptions};
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{Connection, ExchangeKind};
-use queue_broker::Queue;
-use queue_broker::names::internal;
+use parking_lot::Mutex;
+use queue_broker::{BrokerContext, LossReason, Queue};
+use std::collections::HashMap;
 
 /// How long a message may stay unacknowledged before the broker closes its channel: 24 days instead of 30 minutes. Leases,
 /// retry pauses and delay steps are longer than that default.
 const CONSUMER_TIMEOUT_MS: i32 = i32::MAX;
+/// Only retention frees the space of a stream. This is also how long the embedded queue keeps dead letters by default.
+const STREAM_AGE_MAX: &str = "30D";
+/// Retention removes whole segments, and the broker's default of 500 MB would rarely fill.
+const STREAM_SEGMENT_BYTES: i32 = 16_000_000;
+/// Unrouted messages of one topic. At the limit, further ones are refused.
+const UNROUTED_MAX: i32 = 1_000_000;
 
-/// The queue for the messages of a topic that no queue was bound for.
-pub(super) fn unrouted(topic: &str) -> String {
-    internal("unrouted", topic)
+/// Who has declared a queue. Arguments cannot be read, so this is found out by declaring it again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Declarer {
+    ThisVersion,
+    /// It has no dead letter exchange.
+    EarlierVersion,
+    AnotherProgram,
 }
 
-/// The queue for the dead letters of a queue.
-pub(super) fn dead_letters(queue: &str) -> String {
-    internal("dead", queue)
+/// What it means when a queue is missing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Absence {
+    Expected,
+    Loss,
+}
+
+pub(super) struct Layout {
+    pub(super) context: BrokerContext,
+    /// The direct exchange through which each queue and stream of the installation is reached alone.
+    pub(super) router: String,
+    /// The stream for what a policy removes from delay steps and from queues of unrouted messages.
+    pub(super) evicted: String,
+    /// The messages that each queue had when it was last counted. They are lost if the queue disappears.
+    known_counts: Mutex<HashMap<String, u64>>,
+}
+
+impl Layout {
+    pub(super) fn new(context: BrokerContext) -> Layout {
+        let router = context.installation.singleton("queues");
+        let evicted = context.installation.singleton("evicted");
+        Layout { context, router, evicted, known_counts: Mutex::default() }
+    }
+
+    pub(super) fn source(&self, queue: &Queue) -> String {
+        self.context.installation.source(queue)
+    }
+
+    /// The queue for the messages of a topic that no queue was bound for.
+    pub(super) fn unrouted(&self, topic: &str) -> String {
+        self.context.installation.internal("unrouted", topic)
+    }
+
+    /// The queue of unrouted messages that a subscription consumes before its own.
+    pub(super) fn backlog(&self, queue: &Queue) -> Option<String> {
+        if queue.takes_backlog { queue.topic.as_deref().map(|topic| self.unrouted(topic)) } else { None }
+    }
+
+    /// The stream for the dead letters of a subscription.
+    pub(super) fn dead_letters(&self, queue: &str) -> String {
+        self.context.installation.internal("letters", queue)
+    }
+
+    /// The queue in which earlier versions kept them.
+    pub(super) fn earlier_dead_letters(&self, queue: &str) -> String {
+        self.context.installation.internal("dead", queue)
+    }
+
+    /// An exchange that exists only as long as a topic's exchange has not been deleted since its queues were bound.
+    pub(super) fn sentinel(&self, topic: &str) -> String {
+        self.context.installation.internal("sentinel", topic)
+    }
+
+    /// Counts the waiting messages of a queue.
+    pub(super) async fn count(&self, connection: &Connection, name: &str) -> Result<u64, RabbitError> {
+        let Some(count) = message_count(connection, name).await? else { return Ok(0) };
+        self.known_counts.lock().insert(name.to_owned(), count);
+        Ok(count)
+    }
+
+    /// Notes messages that a queue has beyond its last count.
+    pub(super) fn add_known(&self, name: &str, count: u64) {
+        *self.known_counts.lock().entry(name.to_owned()).or_default() += count;
+    }
+
+    fn take_known(&self, name: &str) -> u64 {
+        self.known_counts.lock().remove(name).unwrap_or(0)
+    }
+
+    /// Makes a queue or stream reachable through the router.
+    pub(super) async fn route(&self, connection: &Connection, name: &str) -> Result<(), RabbitError> {
+        declare_exchange(connection, &self.router, ExchangeKind::Direct).await?;
+        Binding { source: &self.router, destination: name, key: name }.bind_queue(connection).await
+    }
+
+    pub(super) async fn ensure_stream(&self, connection: &Connection, name: &str) -> Result<(), RabbitError> {
+        let mut arguments = FieldTable::default();
+        arguments.insert("x-max-age".into(), AMQPValue::LongString(STREAM_AGE_MAX.into()));
+        arguments.insert("x-stream-max-segment-size-bytes".into(), AMQPValue::LongInt(STREAM_SEGMENT_BYTES));
+        declare_stream(connection, name, arguments).await?;
+        self.route(connection, name).await
+    }
+
+    /// Ensures a topic's queue of unrouted messages.
+    pub(super) async fn ensure_unrouted(&self, connection: &Connection, topic: &str) -> Result<(), RabbitError> {
+        let name = self.unrouted(topic);
+        if self.count_unrouted(connection, topic).await?.is_none() {
+            self.ensure_stream(connection, &self.evicted).await?;
+            let mut arguments = self.arguments(&self.evicted);
+            arguments.insert("x-max-length".into(), AMQPValue::LongInt(UNROUTED_MAX));
+            declare_quorum_queue(connection, &name, arguments).await?;
+            tokio::time::sleep(REST).await;
+        }
+        self.route(connection, &name).await
+    }
+
+    /// `None` if the queue is missing. It has no consumer before the first subscription, so a policy can expire it.
+    pub(super) async fn count_unrouted(
+        &self,
+        connection: &Connection,
+        topic: &str,
+    ) -> Result<Option<u64>, RabbitError> {
+        let name = self.unrouted(topic);
+        let count = message_count(connection, &name).await?;
+        match (count, self.take_known(&name)) {
+            (Some(0), _) | (None, 0) => {}
+            (Some(count), _) => self.add_known(&name, count),
+            (None, known) => self.context.losses.report(&name, LossReason::Deleted, known),
+        }
+        Ok(count)
+    }
+
+    /// Ensures the queue of a subscription with its dead letters and its bindings, or the queue of a delay step.
+    pub(super) async fn ensure_queue(
+        &self,
+        connection: &Connection,
+        queue: &Queue,
+        absence: Absence,
+    ) -> Result<Declarer, RabbitError> {
+        self.ensure_stream(connection, &self.eviction_stream(queue)).await?;
+        let backlog = async {
+            match &queue.topic {
+                Some(topic) if queue.takes_backlog => self.ensure_unrouted(connection, topic).await,
+                Some(_) | None => Ok(()),
+            }
+        };
+        let (declarer, ()) = tokio::try_join!(self.ensure_source(connection, queue, absence), backlog)?;
+        let name = self.source(queue);
+        Binding { source: &self.router, destination: &name, key: &queue.name }.bind_queue(connection).await?;
+        let Some(topic) = &queue.topic else { return Ok(declarer) };
+        if self.context.creates_on_use {
+            ensure_exchange(connection, topic).await?;
+        }
+        // Without its exchange, the queue can still be drained.
+        if has_exchange(connection, topic).await? {
+            let declared = Queue { is_managed: declarer != Declarer::AnotherProgram, ..queue.clone() };
+            self.bind(connection, &declared, &declared).await?;
+        }
+        Ok(declarer)
+    }
+
+    async fn ensure_source(
+        &self,
+        connection: &Connection,
+        queue: &Queue,
+        absence: Absence,
+    ) -> Result<Declarer, RabbitError> {
+        if let Some(declarer) = self.declarer(connection, queue).await? {
+            return Ok(declarer);
+        }
+        let name = self.source(queue);
+        let known = self.take_known(&name);
+        if absence == Absence::Loss {
+            self.context.losses.report(&queue.name, LossReason::Deleted, known);
+        }
+        declare_quorum_queue(connection, &name, self.arguments(&self.eviction_stream(queue))).await?;
+        tokio::time::sleep(REST).await;
+        Ok(Declarer::ThisVersion)
+    }
+
+    /// Binds a queue to its topic, and then removes the bindings that only its `previous` definition had.
+    pub(super) async fn bind(
+        &self,
+        connection: &Connection,
+        queue: &Queue,
+        previous: &Queue,
+    ) -> Result<(), RabbitError> {
+        let Some(topic) = &queue.topic else { return Ok(()) };
+        let name = self.source(queue);
+        let keys = binding_keys(queue);
+        for key in &keys {
+            Binding { source: topic, destination: &name, key }.bind_queue(connection).await?;
+        }
+        // A definition of an earlier version does not say who declared its queue.
+        let previous = Queue { is_managed: queue.is_managed, ..previous.clone() };
+        for key in binding_keys(&previous) {
+            if !keys.contains(&key) {
+                Binding { source: topic, destination: &name, key }.unbind_queue(connection).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Declares the sentinel of a topic. The broker deletes it with its only binding, which goes when the topic is deleted.
+    pub(super) async fn declare_sentinel(&self, connection: &Connection, topic: &str) -> Result<(), RabbitError> {
+        let name = self.sentinel(topic);
+        let channel = open_channel(connection).await?;
+        let options = ExchangeDeclareOptions {
+            durable: true,
+            auto_delete: true,
+            internal: true,
+            ..ExchangeDeclareOptions::default()
+        };
+        let declare =
+            channel.exchange_declare(name.as_str().into(), ExchangeKind::Fanout, options, FieldTable::default());
+        within("declare the exchange", declare).await?;
+        let options = ExchangeBindOptions::default();
+        let bind = channel.exchange_bind(topic.into(), name.as_str().into(), "".into(), options, FieldTable::default());
+        let bound = within("bind the exchange", bind).await;
+        // Without a binding it would never be deleted.
+        if bound.is_err() {
+            delete_exchange(connection, &name).await?;
+        }
+        bound
+    }
+
+    /// Finds out who has declared a queue; `None` if it is missing.
+    pub(super) async fn declarer(
+        &self,
+        connection: &Connection,
+        queue: &Queue,
+    ) -> Result<Option<Declarer>, RabbitError> {
+        let name = self.source(queue);
+        if message_count(connection, &name).await?.is_none() {
+            return Ok(None);
+        }
+        let current = self.arguments(&self.eviction_stream(queue));
+        for (declarer, arguments) in
+            [(Declarer::ThisVersion, current), (Declarer::EarlierVersion, consumer_arguments())]
+        {
+            match declare_quorum_queue(connection, &name, arguments).await {
+                Err(error) if matches!(error.reply_code(), Some(PRECONDITION_FAILED | ACCESS_REFUSED)) => {}
+                declared => return declared.map(|()| Some(declarer)),
+            }
+        }
+        Ok(Some(Declarer::AnotherProgram))
+    }
+
+    /// Fails if the user may not delete what was declared for a subscription. Declaring takes the same permission.
+    pub(super) async fn check_deletion(&self, connection: &Connection, queue: &Queue) -> Result<(), RabbitError> {
+        let stream = self.eviction_stream(queue);
+        self.ensure_stream(connection, &stream).await?;
+        if !queue.is_managed {
+            return Ok(());
+        }
+        match declare_quorum_queue(connection, &self.source(queue), self.arguments(&stream)).await {
+            Err(error) if error.reply_code() == Some(PRECONDITION_FAILED) => Ok(()),
+            declared => declared,
+        }
+    }
+
+    pub(super) async fn delete_subscription(&self, connection: &Connection, queue: &Queue) -> Result<(), RabbitError> {
+        let name = self.source(queue);
+        if self.declarer(connection, queue).await? == Some(Declarer::AnotherProgram) {
+            Binding { source: &self.router, destination: &name, key: &queue.name }.unbind_queue(connection).await?;
+        } else {
+            delete_queue(connection, &name).await?;
+        }
+        self.take_known(&name);
+        delete_queue(connection, &self.earlier_dead_letters(&queue.name)).await?;
+        delete_queue(connection, &self.dead_letters(&queue.name)).await
+    }
+
+    pub(super) async fn release_topic(&self, connection: &Connection, topic: &str) -> Result<(), RabbitError> {
+        self.forget_unrouted(topic);
+        delete_exchange(connection, &self.sentinel(topic)).await?;
+        delete_queue(connection, &self.unrouted(topic)).await
+    }
+
+    /// Keeps the unrouted messages of a topic that was deleted on purpose from counting as lost.
+    pub(super) fn forget_unrouted(&self, topic: &str) {
+        self.take_known(&self.unrouted(topic));
+    }
+
+    /// The stream for what a policy removes from a queue.
+    pub(super) fn eviction_stream(&self, queue: &Queue) -> String {
+        if queue.topic.is_some() { self.dead_letters(&queue.name) } else { self.evicted.clone() }
+    }
+
+    /// The arguments of a queue that dead-letters into `stream`. They take precedence over policies, except for `overflow`.
+    fn arguments(&self, stream: &str) -> FieldTable {
+        let mut arguments = consumer_arguments();
+        for (name, value) in [
+            ("x-dead-letter-exchange", self.router.as_str()),
+            ("x-dead-letter-routing-key", stream),
+            ("x-dead-letter-strategy", "at-least-once"),
+            ("x-overflow", "reject-publish"),
+        ] {
+            arguments.insert(name.into(), AMQPValue::LongString(value.into()));
+        }
+        arguments
+    }
 }
 
 /// With a single active consumer, two replicas never hold messages of one ordering key at once.
-fn consumed_arguments() -> FieldTable {
+fn consumer_arguments() -> FieldTable {
     let mut arguments = FieldTable::default();
     arguments.insert("x-single-active-consumer".into(), AMQPValue::Boolean(true));
     arguments.insert("x-consumer-timeout".into(), AMQPValue::LongInt(CONSUMER_TIMEOUT_MS));
     arguments
 }
 
-pub(super) async fn lacks_exchange(connection: &Connection, name: &str) -> Result<bool, RabbitError> {
-    match verify_exchange(connection, name).await {
-        Err(error) if error.reply_code() == Some(NOT_FOUND) => Ok(true),
-        verified => verified.map(|()| false),
+fn binding_keys(queue: &Queue) -> Vec<&str> {
+    if queue.binding_keys.is_empty() && queue.is_managed {
+        return vec!["#"];
     }
+    queue.binding_keys.iter().map(String::as_str).collect()
 }
 
-pub(super) async fn declare_exchange(
-    connection: &Connection,
-    name: &str,
-    kind: ExchangeKind,
-) -> Result<(), RabbitError> {
-    let channel = within("open a channel", connection.create_channel()).await?;
-    let durable = ExchangeDeclareOptions { durable: true, ..ExchangeDeclareOptions::default() };
-    within("declare the exchange", channel.exchange_declare(name.into(), kind, durable, FieldTable::default())).await
-}
-
-pub(super) async fn ensure_topic(connection: &Connection, topic: &str) -> Result<(), RabbitError> {
-    ensure_queue_with(connection, &unrouted(topic), consumed_arguments()).await?;
-    if lacks_exchange(connection, topic).await? {
-        declare_exchange(connection, topic, ExchangeKind::Topic).await?;
+/// Declares a topic's exchange if it is missing. An existing one may have any type.
+pub(super) async fn ensure_exchange(connection: &Connection, topic: &str) -> Result<(), RabbitError> {
+    if has_exchange(connection, topic).await? {
+        return Ok(());
     }
-    Ok(())
-}
-
-/// Ensures the queue of a subscription with its dead letters and its binding, or the queue of a delay step. Returns false if
-/// another program has declared the subscription's queue.
-pub(super) async fn ensure_subscription(connection: &Connection, queue: &Queue) -> Result<bool, RabbitError> {
-    let Some(topic) = &queue.topic else {
-        return ensure_queue_with(connection, &queue.name, consumed_arguments()).await.map(|()| true);
-    };
-    let dead_letters = dead_letters(&queue.name);
-    let (is_ours, (), ()) = tokio::try_join!(
-        ensure_own(connection, &queue.name),
-        ensure_queue(connection, &dead_letters),
-        ensure_topic(connection, topic)
-    )?;
-    if is_ours {
-        let channel = within("open a channel", connection.create_channel()).await?;
-        let name = queue.name.as_str().into();
-        let options = QueueBindOptions::default();
-        within(
-            "bind the queue",
-            channel.queue_bind(name, topic.as_str().into(), "#".into(), options, FieldTable::default()),
-        )
-        .await?;
-    }
-    Ok(is_ours)
-}
-
-/// Tells whether a queue exists, and was declared by another program.
-pub(super) async fn is_foreign(connection: &Connection, name: &str) -> Result<bool, RabbitError> {
-    Ok(message_count(connection, name).await?.is_some() && !ensure_own(connection, name).await?)
+    declare_exchange(connection, topic, ExchangeKind::Topic).await
 }
 
 /// Tells whether an exchange exists, and is a direct one. AMQP reveals the type only by refusing another.
 pub(super) async fn is_direct(connection: &Connection, name: &str) -> Result<bool, RabbitError> {
-    if lacks_exchange(connection, name).await? {
+    if !has_exchange(connection, name).await? {
         return Ok(false);
     }
     match declare_exchange(connection, name, ExchangeKind::Topic).await {
@@ -100,36 +355,4 @@ pub(super) async fn is_direct(connection: &Connection, name: &str) -> Result<boo
         }
         declared => declared.map(|()| false),
     }
-}
-
-/// Declares a queue, and tells whether it has our arguments. Bindings cannot be read, so this tells whose they are.
-async fn ensure_own(connection: &Connection, name: &str) -> Result<bool, RabbitError> {
-    let is_new = message_count(connection, name).await?.is_none();
-    match declare_quorum_queue(connection, name, consumed_arguments()).await {
-        Ok(()) if is_new => tokio::time::sleep(REST).await,
-        Err(error) if !is_new && matches!(error.reply_code(), Some(PRECONDITION_FAILED | ACCESS_REFUSED)) => {
-            return Ok(false);
-        }
-        declared => declared?,
-    }
-    Ok(true)
-}
-
-pub(super) async fn delete_topic(connection: &Connection, topic: &str) -> Result<(), RabbitError> {
-    let channel = within("open a channel", connection.create_channel()).await?;
-    if !topic.starts_with("amq.") {
-        within("delete the exchange", channel.exchange_delete(topic.into(), ExchangeDeleteOptions::default())).await?;
-    }
-    within("delete the queue", channel.queue_delete(unrouted(topic).into(), QueueDeleteOptions::default()))
-        .await
-        .map(drop)
-}
-
-pub(super) async fn delete_subscription(connection: &Connection, queue: &Queue) -> Result<(), RabbitError> {
-    let channel = within("open a channel", connection.create_channel()).await?;
-    let managed = (!is_foreign(connection, &queue.name).await?).then(|| queue.name.clone());
-    for name in managed.into_iter().chain([dead_letters(&queue.name)]) {
-        within("delete the queue", channel.queue_delete(name.into(), QueueDeleteOptions::default())).await?;
-    }
-    Ok(())
 }

@@ -3,11 +3,13 @@
 //! Each call has a channel to itself. A refusal closes the whole channel, and so fails no other caller. And the library
 //! attaches a returned message to whichever confirm comes next, so only after all confirms is it known which were returned.
 
+use super::RabbitMq;
+use super::deliveries::{address, pack_headers};
 use super::link::{Link, guarded};
-use super::{RabbitMq, layout};
 use crate::connection::{queued, within};
 use crate::error::{NOT_FOUND, PRECONDITION_FAILED, RabbitError};
 use crate::properties::{self, COPIES, ORDERING_KEY, ROUTING_KEY, message_properties, read_sequence};
+use crate::topology::verify_exchange;
 use basics::Clock;
 use lapin::options::{BasicPublishOptions, ConfirmSelectOptions};
 use lapin::types::ShortString;
@@ -15,7 +17,7 @@ use lapin::{BasicProperties, Channel, Connection};
 use parking_lot::Mutex;
 use queue_backend::{BackendError, BackendKind};
 use queue_broker::limits::BROKER_DEADLINE;
-use queue_broker::{Destination, Envelope, OutgoingMessage, Queue};
+use queue_broker::{Destination, Envelope, OutgoingMessage};
 use queue_engine::{HeaderValue, QueueError};
 use std::collections::HashSet;
 use std::sync::{Arc, Weak};
@@ -34,6 +36,7 @@ pub(super) struct Publisher {
 }
 
 /// One message on the wire.
+#[derive(Clone)]
 pub(super) struct Frame<'f> {
     pub(super) exchange: &'f str,
     pub(super) routing_key: &'f str,
@@ -42,11 +45,13 @@ pub(super) struct Frame<'f> {
 }
 
 /// What became of a message.
-pub(super) enum Fate {
+enum Fate {
     Stored,
     /// No queue has it, because none is bound.
     Unrouted,
-    /// Its exchange is missing.
+    /// A queue has refused it. Other queues may have stored it.
+    Refused,
+    /// Its exchange, or the sentinel of that, is missing.
     NoExchange,
     /// The broker closed the channel because of it, or of another one of the call.
     Suspect(String),
@@ -58,8 +63,20 @@ impl Publisher {
         Publisher { link, idle: Mutex::default(), turns: Semaphore::new(CHANNELS_MAX) }
     }
 
-    /// Publishes in order, and returns the fate of each message.
-    pub(super) async fn send(&self, frames: Vec<Frame<'_>>) -> Vec<Fate> {
+    /// Publishes one of the queue-bridge's own records.
+    pub(super) async fn send_record(&self, frame: Frame<'_>) -> Result<(), BackendError> {
+        let name = if frame.routing_key.is_empty() { frame.exchange } else { frame.routing_key };
+        match self.send(vec![frame], None).await.remove(0) {
+            Fate::Stored => Ok(()),
+            Fate::Refused => Err(KIND.unconfirmed(format!("{name} did not take a record"))),
+            Fate::Unrouted | Fate::NoExchange => Err(KIND.unavailable(format!("{name} is missing, or not bound"))),
+            Fate::Suspect(reason) => Err(KIND.unavailable(reason)),
+            Fate::Failed(error) => Err(error),
+        }
+    }
+
+    /// Publishes in order, and returns the fate of each message. Publishes nothing if the exchange `sentinel` is missing.
+    async fn send(&self, frames: Vec<Frame<'_>>, sentinel: Option<&str>) -> Vec<Fate> {
         let count = frames.len();
         let turn = tokio::time::timeout(BROKER_DEADLINE, self.turns.acquire()).await;
         let opened = match turn {
@@ -70,7 +87,7 @@ impl Publisher {
             Ok(opened) => opened,
             Err(error) => return (0..count).map(|_| Fate::Failed(error.repeated(KIND))).collect(),
         };
-        let error = match guarded(&connection, confirm_all(&channel, frames)).await {
+        let error = match guarded(&connection, confirm_all(&channel, frames, sentinel)).await {
             Ok(fates) => {
                 self.idle.lock().push((Arc::downgrade(&connection), channel));
                 return fates;
@@ -117,7 +134,14 @@ impl Publisher {
     }
 }
 
-async fn confirm_all(channel: &Channel, frames: Vec<Frame<'_>>) -> Result<Vec<Fate>, RabbitError> {
+async fn confirm_all(
+    channel: &Channel,
+    frames: Vec<Frame<'_>>,
+    sentinel: Option<&str>,
+) -> Result<Vec<Fate>, RabbitError> {
+    if let Some(sentinel) = sentinel {
+        verify_exchange(channel, sentinel).await?;
+    }
     let sequences: Vec<Option<u64>> = frames.iter().map(|frame| read_sequence(&frame.properties)).collect();
     let options = BasicPublishOptions { mandatory: true, ..BasicPublishOptions::default() };
     let calls: Vec<_> = frames
@@ -146,7 +170,7 @@ async fn confirm_all(channel: &Channel, frames: Vec<Frame<'_>>) -> Result<Vec<Fa
     let fates = sequences.into_iter().zip(is_stored).map(|(sequence, is_stored)| match is_stored {
         _ if returned.contains(&sequence) => Fate::Unrouted,
         true => Fate::Stored,
-        false => Fate::Failed(KIND.unavailable("a queue did not take the message; it may be full")),
+        false => Fate::Refused,
     });
     Ok(fates.collect())
 }
@@ -160,7 +184,9 @@ impl RabbitMq {
         let mut outcomes: Vec<Result<(), BackendError>> = Vec::with_capacity(messages.len());
         for window in messages.chunks(WINDOW) {
             // Later messages must not overtake those that their publisher has to send again.
-            if outcomes.iter().any(|outcome| outcome.as_ref().is_err_and(|error| error.class().is_retryable())) {
+            if outcomes.iter().any(|outcome| matches!(outcome, Err(BackendError::Queue(QueueError::NoTopic(_))))) {
+                outcomes.extend(window.iter().map(|_| Err(missing_destination())));
+            } else if outcomes.iter().any(|outcome| outcome.as_ref().is_err_and(|error| error.class().is_retryable())) {
                 outcomes.extend(window.iter().map(|_| Err(KIND.unavailable("an earlier message of the batch failed"))));
             } else {
                 outcomes.extend(self.publish_window(to, window.iter().collect()).await);
@@ -174,101 +200,115 @@ impl RabbitMq {
         to: &Destination,
         messages: Vec<&OutgoingMessage<'_>>,
     ) -> Vec<Result<(), BackendError>> {
-        let dead_letters;
-        let (first, second) = match to {
-            Destination::Topic(topic) => (Target::Exchange(topic), Some(layout::unrouted(topic))),
-            Destination::Queue(queue) => (Target::Queue(queue), None),
+        let fates = match to {
+            Destination::Topic(topic) => {
+                let mut fates = self.send_to(Target::Exchange(topic), &messages).await;
+                self.park_unrouted(topic, &messages, &mut fates).await;
+                fates
+            }
+            Destination::Queue(queue) => self.send_to(Target::Queue(queue), &messages).await,
             Destination::DeadLetters(queue) => {
-                dead_letters = layout::dead_letters(queue);
-                (Target::Queue(&dead_letters), None)
+                let stream = self.layout.dead_letters(queue);
+                let fates = self.send_to(Target::Stream(&stream), &messages).await;
+                if let Some(index) = self.dead_indexes.lock().get(&stream) {
+                    index.lock().is_current = false;
+                }
+                fates
             }
         };
-        let mut fates = self.send_to(first, &messages).await;
-        if let Some(unrouted) = &second {
-            self.send_unrouted(Target::Queue(unrouted), &messages, &mut fates).await;
-        }
-        if fates.iter().any(|fate| matches!(fate, Fate::Unrouted)) && self.restore(to).await.is_ok() {
-            self.send_unrouted(second.as_deref().map_or(first, Target::Queue), &messages, &mut fates).await;
-        }
         fates
             .into_iter()
             .map(|fate| match fate {
                 Fate::Stored => Ok(()),
-                Fate::NoExchange => Err(QueueError::NoTopic(String::new()).into()),
-                Fate::Unrouted => Err(KIND.unavailable("a queue is missing, and cannot be created")),
+                Fate::NoExchange | Fate::Unrouted => Err(missing_destination()),
+                Fate::Refused => {
+                    Err(KIND.unconfirmed("a queue refused the message, and may be full; others may have it"))
+                }
                 Fate::Suspect(reason) => Err(BackendError::TooLarge { backend: KIND, reason }),
                 Fate::Failed(error) => Err(error),
             })
             .collect()
     }
 
-    /// Declares again what an operator, or the deletion of a topic, has removed.
-    async fn restore(&self, to: &Destination) -> Result<(), BackendError> {
-        let queue = match to {
-            Destination::Topic(topic) => {
-                return self.admin.run(async |connection| layout::ensure_topic(connection, topic).await).await;
-            }
-            Destination::DeadLetters(queue) => {
-                let name = layout::dead_letters(queue);
-                return self.admin.run(async |connection| crate::topology::ensure_queue(connection, &name).await).await;
-            }
-            // The next session of a subscription binds its queue.
-            Destination::Queue(name) => Queue { name: name.clone(), topic: None, takes_backlog: false, generation: 0 },
-        };
-        self.admin.run(async |connection| layout::ensure_subscription(connection, &queue).await).await.map(drop)
-    }
-
-    /// Sends the messages that no queue has received to another target.
-    async fn send_unrouted(&self, target: Target<'_>, messages: &[&OutgoingMessage<'_>], fates: &mut [Fate]) {
-        let unrouted = messages.iter().zip(fates).filter(|(_, fate)| matches!(fate, Fate::Unrouted));
-        let (again, fates): (Vec<&OutgoingMessage<'_>>, Vec<&mut Fate>) = unrouted.unzip();
-        if !again.is_empty() {
-            for (fate, next) in fates.into_iter().zip(self.send_to(target, &again).await) {
-                *fate = next;
-            }
+    /// Sends the messages that no queue has received to the topic's queue of unrouted messages.
+    async fn park_unrouted(&self, topic: &str, messages: &[&OutgoingMessage<'_>], fates: &mut [Fate]) {
+        let mut parked = Vec::new();
+        for (outgoing, _) in messages.iter().zip(&*fates).filter(|(_, fate)| matches!(fate, Fate::Unrouted)) {
+            // If a policy evicts it, this tells where it belongs.
+            let mut outgoing = OutgoingMessage::clone(outgoing);
+            outgoing.envelope.delayed = Some((Destination::Topic(topic.to_owned()), basics::Timestamp(0)));
+            parked.push(outgoing);
+        }
+        if parked.is_empty() {
+            return;
+        }
+        let queue = self.layout.unrouted(topic);
+        let sent = self.send_to(Target::Queue(&queue), &Vec::from_iter(&parked)).await;
+        self.layout.add_known(&queue, sent.iter().filter(|fate| matches!(fate, Fate::Stored)).count() as u64);
+        for (fate, next) in fates.iter_mut().filter(|fate| matches!(fate, Fate::Unrouted)).zip(sent) {
+            *fate = next;
         }
     }
 
     async fn send_to(&self, target: Target<'_>, messages: &[&OutgoingMessage<'_>]) -> Vec<Fate> {
-        let mut fates = self.messages.send(messages.iter().map(|outgoing| frame(target, outgoing)).collect()).await;
+        let sentinel = match target {
+            Target::Exchange(topic) => Some(self.layout.sentinel(topic)),
+            Target::Queue(_) | Target::Stream(_) => None,
+        };
+        let frames = messages.iter().map(|outgoing| self.frame(target, outgoing)).collect();
+        let mut fates = self.messages.send(frames, sentinel.as_deref()).await;
         if messages.len() > 1 {
             // The message that fails alone is the cause. Those before it may be stored twice.
             for (fate, outgoing) in fates.iter_mut().zip(messages).filter(|(fate, _)| matches!(fate, Fate::Suspect(_)))
             {
-                *fate = self.messages.send(vec![frame(target, outgoing)]).await.remove(0);
+                *fate = self.messages.send(vec![self.frame(target, outgoing)], sentinel.as_deref()).await.remove(0);
             }
         }
         fates
+    }
+
+    fn frame<'f>(&'f self, target: Target<'f>, outgoing: &'f OutgoingMessage<'_>) -> Frame<'f> {
+        let OutgoingMessage { message, envelope } = outgoing;
+        let (exchange, routing_key, expires_at) = match target {
+            Target::Exchange(topic) => {
+                let key = message.headers.iter().rfind(|(name, _)| name == ROUTING_KEY).and_then(|(_, key)| key.text());
+                (topic, key.unwrap_or(topic), envelope.expires_at)
+            }
+            // The broker must not expire a dead letter.
+            Target::Queue(name) | Target::Stream(name) => (self.layout.router.as_str(), name, None),
+        };
+        let mut headers: Vec<_> =
+            message.headers.iter().filter(|(name, _)| is_forwarded_header(name)).cloned().collect();
+        if matches!(target, Target::Stream(_)) {
+            pack_headers(&mut headers);
+        }
+        let address = Envelope::address_header(message, &address(exchange, routing_key));
+        let key = message.ordering_key.clone().map(|key| (ORDERING_KEY, key));
+        let internal = envelope.headers().chain([address]).chain(key);
+        headers.extend(internal.map(|(name, text)| (name.to_owned(), HeaderValue::Text(text))));
+        let properties = message_properties(properties::PropertySource {
+            id: &message.id,
+            content_type: &message.content_type,
+            headers,
+            sequence: envelope.sequence,
+            expires_in: expires_at.map(|at| at.since(service::SystemClock::new().now())),
+            keeps_routing_key: !matches!(target, Target::Exchange(_)),
+        });
+        Frame { exchange, routing_key, properties, payload: &message.payload }
     }
 }
 
 #[derive(Clone, Copy)]
 enum Target<'t> {
     Exchange(&'t str),
+    /// By its key at the router.
     Queue(&'t str),
+    Stream(&'t str),
 }
 
-fn frame<'f>(target: Target<'f>, OutgoingMessage { message, envelope }: &'f OutgoingMessage<'_>) -> Frame<'f> {
-    let mut headers: Vec<_> = message.headers.iter().filter(|(name, _)| is_forwarded_header(name)).cloned().collect();
-    let internal = envelope.headers().chain(message.ordering_key.clone().map(|key| (ORDERING_KEY, key)));
-    headers.extend(internal.map(|(name, text)| (name.to_owned(), HeaderValue::Text(text))));
-    let (exchange, routing_key, expires_at) = match target {
-        Target::Exchange(topic) => {
-            let key = message.headers.iter().rfind(|(name, _)| name == ROUTING_KEY).and_then(|(_, key)| key.text());
-            (topic, key.unwrap_or(topic), envelope.expires_at)
-        }
-        // The broker must not expire a dead letter.
-        Target::Queue(queue) => ("", queue, None),
-    };
-    let properties = message_properties(properties::PropertySource {
-        id: &message.id,
-        content_type: &message.content_type,
-        headers,
-        sequence: envelope.sequence,
-        expires_in: expires_at.map(|at| at.since(service::SystemClock::new().now())),
-        keeps_routing_key: exchange.is_empty(),
-    });
-    Frame { exchange, routing_key, properties, payload: &message.payload }
+/// Asks the backend to restore the destination.
+fn missing_destination() -> BackendError {
+    QueueError::NoTopic(String::new()).into()
 }
 
 /// Whether a publisher's header is sent to the broker.

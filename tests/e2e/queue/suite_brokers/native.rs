@@ -82,14 +82,19 @@ fn check_http_to_native(client: &Client, program: Program) {
 
 /// Spring declares the topic. On RabbitMQ its queue is a classic one, with a dead letter exchange.
 fn a_subscription_takes_over_from_spring(client: &Client) {
-    let group = if client.backend == Backend::Kafka { format!("{}.billing", client.topic) } else { "billing".into() };
+    let group = "invoicing";
     let properties = json!({ "spring.cloud.stream.rabbit.default.consumer.auto-bind-dlq": "true" });
     let spring = Program::Spring.start(client, &json!({ "group": group, "consume": 1, "properties": properties }));
     Program::Python.run(client, &json!({ "publish": numbered(0..1) }));
     assert_eq!(payloads(&spring.finish()), ["0"]);
 
     Program::Python.run(client, &json!({ "publish": numbered(1..4) }));
-    client.subscribe(&json!({}));
+    let queue = format!("{}.{group}", client.topic);
+    client.subscribe(&if client.backend == Backend::Kafka {
+        json!({ "group": group })
+    } else {
+        json!({ "queue": queue })
+    });
     client.publish_batch(numbered(4..5).into_iter());
     expect_in_order(client, 1..4);
     client.settle(&client.take_one(), &json!({ "action": "reject" }));

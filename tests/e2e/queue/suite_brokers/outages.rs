@@ -121,7 +121,7 @@ fn queues_that_an_operator_deletes_are_created_again(cluster: &Cluster) {
     let client = Client::new(&[replicas[0].address()], "deleted");
     client.publish(&[], "rejected");
     let message = client.take_one();
-    cluster.rabbitmq[0].control(&["delete_queue", "__outrigger.dead.deleted.billing"]).unwrap();
+    cluster.rabbitmq[0].control(&["delete_queue", "__outrigger.letters.deleted.billing"]).unwrap();
     client.settle(&message, &json!({ "action": "reject" }));
     assert_eq!(payloads(&client.dead_letters()), ["rejected"]);
     cluster.rabbitmq[0].control(&["delete_queue", "deleted.billing"]).unwrap();

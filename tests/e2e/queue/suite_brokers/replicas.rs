@@ -67,6 +67,8 @@ fn a_stopped_or_hanging_owner_is_replaced(cluster: &Cluster) {
     replicas.remove(owner(&replicas, "moved")).process.stop();
 
     let client = owner_client(&replicas, "moved");
+    client.expect_none();
+    assert_eq!(client.try_settle(&even, &json!({ "action": "release" })), ["done"; 50], "leases outlast a stop");
     assert_eq!(payloads(&client.take(50)), payloads(&even), "what was settled before a stop stays settled");
     client.expect_none();
     let hanging = replicas.remove(owner(&replicas, "moved"));

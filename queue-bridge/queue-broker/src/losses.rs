@@ -1,0 +1,75 @@
+//! Counts and logs the messages that a broker has removed before they were delivered.
+
+use crate::limits::LOSS_SOURCES_MAX;
+use basics::{Clock, Timestamp};
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Why the broker no longer has some messages.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum LossReason {
+    /// They were beyond the retention of a topic or a stream, or an operator deleted them.
+    Retention,
+    /// Later records with their keys replaced them.
+    Compaction,
+    /// Their topic or queue was deleted, or expired.
+    Deleted,
+}
+
+impl LossReason {
+    /// Its name in metrics and logs.
+    pub fn name(self) -> &'static str {
+        match self {
+            LossReason::Retention => "retention",
+            LossReason::Compaction => "compaction",
+            LossReason::Deleted => "deleted",
+        }
+    }
+}
+
+/// What one source has lost for one reason, since the replica started.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Loss {
+    /// The messages that are known to be lost. A deleted topic or queue may have received more since it was last counted.
+    pub count: u64,
+    /// When the last loss was noticed.
+    pub noticed_at: Timestamp,
+}
+
+/// The losses that one replica has noticed. Clones share them.
+#[derive(Clone)]
+pub struct Losses {
+    clock: Arc<dyn Clock>,
+    totals: Arc<Mutex<BTreeMap<(String, LossReason), Loss>>>,
+}
+
+impl Losses {
+    /// Starts without losses.
+    pub fn new(clock: Arc<dyn Clock>) -> Losses {
+        Losses { clock, totals: Arc::default() }
+    }
+
+    /// Reports a loss in a subscription or an internal queue. A `count` of 0 means that the number is unknown.
+    pub fn report(&self, source: &str, reason: LossReason, count: u64) {
+        tracing::error!(
+            source,
+            reason = reason.name(),
+            known_count = count,
+            "the broker has removed messages before they were processed; check its retention and policies"
+        );
+        let mut totals = self.totals.lock();
+        let mut key = (source.to_owned(), reason);
+        if totals.len() >= LOSS_SOURCES_MAX && !totals.contains_key(&key) {
+            key.0 = "other".to_owned();
+        }
+        let loss = totals.entry(key).or_default();
+        loss.count += count;
+        loss.noticed_at = self.clock.now();
+    }
+
+    /// The totals by source and reason.
+    pub fn totals(&self) -> BTreeMap<(String, LossReason), Loss> {
+        self.totals.lock().clone()
+    }
+}

@@ -1,0 +1,464 @@
+//! A broker with policies, operators and other users. Each case has a topic of its own name, which policies match.
+
+use crate::queue::deployment::{
+    Backend, Case, Client, Cluster, Replica, cases, metric, payloads, run_cases, start_replicas,
+};
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+use std::process::Command;
+use std::thread::sleep;
+use std::time::Duration;
+use testkit::{eventually, real_input_dir};
+use tests::environment::{repository, series_seed};
+
+const ON_BOTH: &[Case] = cases![
+    copied_headers_give_neither_an_id_nor_an_expiry,
+    a_recreated_topic_loses_no_later_message,
+    a_second_installation_gets_every_message_too,
+    a_pull_takes_runs_of_a_key_or_ignores_keys,
+    a_subscription_sets_its_own_number_of_leases,
+];
+
+#[test]
+fn policies_and_neighbours_on_rabbitmq_lose_nothing_unnoticed() {
+    let cluster = Cluster::start(Backend::RabbitMq, 1);
+    let policies = [
+        ("delivery-limit", json!({ "delivery-limit": 2 })),
+        (
+            "message-ttl",
+            json!({ "message-ttl": 500, "dead-letter-exchange": "amq.fanout", "dead-letter-routing-key": "x" }),
+        ),
+        ("drop-head", json!({ "max-length": 5, "overflow": "drop-head" })),
+        ("length-limit", json!({ "max-length-bytes": 100 })),
+        ("queue-expiry[.]billing", json!({ "expires": 8_000 })),
+    ];
+    let policies = policies.map(|(pattern, definition)| {
+        json!({ "vhost": "/", "name": pattern, "pattern": pattern, "apply-to": "queues", "priority": 0, "definition": definition })
+    });
+    let file = tempfile::Builder::new().suffix(".json").tempfile().unwrap();
+    std::fs::write(&file, json!({ "policies": policies }).to_string()).unwrap();
+    cluster.rabbitmq[0].control(&["import_definitions", file.path().to_str().unwrap()]).unwrap();
+    let own: &[Case] = cases![
+        restarts_lose_nothing_under_a_delivery_limit,
+        listing_keeps_dead_letters_under_a_delivery_limit,
+        nothing_is_dropped_under_a_message_ttl,
+        drop_head_makes_dead_letters,
+        a_length_limit_refuses_publishes,
+        an_unused_subscription_survives_queue_expiry,
+        a_deleted_queue_is_reported,
+        a_full_neighbour_makes_the_outcome_unknown,
+        unrouted_messages_are_shown,
+        binding_keys_can_be_set_and_changed,
+        a_priority_does_not_reorder_a_key,
+        a_dead_letter_keeps_lists_and_tables,
+        an_evicted_unreadable_message_is_listed_with_the_others,
+    ];
+    run_cases(&[own, ON_BOTH].concat(), &cluster, &start_replicas(&cluster.config(), 1));
+}
+
+#[test]
+fn settings_and_neighbours_on_kafka_lose_nothing_unnoticed() {
+    let cluster = Cluster::start(Backend::Kafka, 1);
+    let own: &[Case] = cases![
+        compaction_is_counted,
+        retention_is_counted,
+        small_messages_pass_a_low_size_limit,
+        a_slow_key_stalls_only_its_partition,
+        a_prepared_topic_keeps_all_dead_letters,
+        a_catalogue_is_verified_and_written_again,
+        a_compacted_topic_refuses_only_messages_without_a_key,
+        a_tombstone_differs_from_an_empty_value,
+        the_new_group_protocol_works,
+        one_group_serves_two_topics,
+    ];
+    run_cases(&[own, ON_BOTH].concat(), &cluster, &start_replicas(&cluster.config(), 1));
+}
+
+/// Calls a method of neighbour.py.
+#[track_caller]
+pub(super) fn neighbour(client: &Client, method: &str, arguments: &Value) {
+    let mut command = Command::new(real_input_dir().join("queue-clients/venv/bin/python"));
+    command.arg(repository().join("tests/real-input/queue/clients/neighbour.py"));
+    let broker = if client.backend == Backend::Kafka { "kafka" } else { "rabbitmq" };
+    let output = command.args([broker, &client.servers, method, &arguments.to_string()]).output().unwrap();
+    assert!(output.status.success(), "{method}: {}", String::from_utf8_lossy(&output.stderr));
+}
+
+/// A count from `least` to twice that. `BROKER_SEED` chooses another.
+fn some(least: usize) -> usize {
+    fastrand::Rng::with_seed(series_seed("BROKER_SEED", 1)).usize(least..=2 * least)
+}
+
+fn publish_numbers(client: &Client, count: usize) {
+    client.publish_batch((0..count).map(|number| json!({ "data": number })));
+}
+
+/// Starts another replica on the client's broker, with these keys of `queue.backend`.
+fn start_with(client: &Client, mut backend: Value) -> (Replica, Client) {
+    let scheme = if client.backend == Backend::Kafka { "kafka" } else { "amqp" };
+    backend["url"] = json!(format!("{scheme}://{}", client.servers));
+    let replica = Replica::start(&backend);
+    let other = Client::new(&[replica.address()], &client.topic);
+    (replica, other)
+}
+
+fn start_ready(client: &Client, backend: Value) -> (Replica, Client) {
+    let (replica, other) = start_with(client, backend);
+    replica.wait_until_ready();
+    (replica, other)
+}
+
+#[track_caller]
+fn expect_metric(client: &Client, series: &str, value: usize) {
+    eventually(&format!("{series} is {value}"), || {
+        let found = metric(client.next_address(), series);
+        if found == Some(value as f64) { Ok(()) } else { Err(found) }
+    });
+}
+
+#[track_caller]
+fn expect_loss(client: &Client, reason: &str, count: usize) {
+    let series =
+        format!(r#"outrigger_queue_lost_messages_total{{source="{}.billing",reason="{reason}"}}"#, client.topic);
+    expect_metric(client, &series, count);
+}
+
+/// Acknowledges messages until `count` different ones have been delivered or are dead letters. Returns the number of the latter.
+#[track_caller]
+fn account_for(client: &Client, count: usize) -> usize {
+    let mut seen = BTreeSet::new();
+    eventually("every message is delivered or dead", || {
+        let response =
+            client.request("POST", "/subscriptions/billing/pull", &[], br#"{"max_messages": 1000, "wait_ms": 500}"#);
+        let messages = response.json().unwrap()["messages"].as_array().cloned().ok_or(seen.len())?;
+        let acks =
+            Value::from_iter(messages.iter().map(|message| json!({ "receipt": message["receipt"], "action": "ack" })));
+        client.request("POST", "/subscriptions/billing/settle", &[], acks.to_string().as_bytes());
+        let dead = if client.backend == Backend::Kafka { Vec::new() } else { client.dead_letters() };
+        seen.extend(messages.iter().chain(&dead).filter_map(|message| message["data"].as_u64()));
+        if seen.len() == count { Ok(dead.len()) } else { Err(seen.len()) }
+    })
+}
+
+fn copied_headers_give_neither_an_id_nor_an_expiry(client: &Client) {
+    let source = Client::new(&client.addresses, "copied-source");
+    if client.backend == Backend::Kafka {
+        neighbour(client, "create", &json!([source.topic]));
+        source.publish(&[("outrigger-ttl", "1ms")], "order");
+    } else {
+        neighbour(client, "recreate", &json!([source.topic]));
+        source.publish(&[], "order");
+    }
+    client.subscribe(&json!({}));
+    neighbour(client, "derive", &json!([source.topic, client.topic, ["a", "b", "c"]]));
+    let lines = client.take(3);
+    assert_eq!(BTreeSet::from_iter(lines.iter().map(|line| line["id"].as_str())).len(), 3, "{lines:#?}");
+}
+
+fn a_recreated_topic_loses_no_later_message(client: &Client) {
+    let count = some(60);
+    neighbour(client, "create", &json!([client.topic]));
+    client.subscribe(&json!({}));
+    client.publish_batch((0..count).map(|_| json!({ "data": "old" })));
+    client.ack(&client.take(count)[1..]);
+    neighbour(client, "recreate", &json!([client.topic]));
+    let batch =
+        json!({ "messages": Vec::from_iter((0..2 * count).map(|number| json!({ "data": number }))) }).to_string();
+    eventually("the new topic confirms", || {
+        !client.request("POST", "/messages/batch", &[], batch.as_bytes()).text().contains("error")
+    });
+    account_for(client, 2 * count);
+}
+
+fn a_second_installation_gets_every_message_too(client: &Client) {
+    let (replica, other) = start_ready(client, json!({ "installation": "team-b" }));
+    client.subscribe(&json!({}));
+    assert_eq!(other.request("GET", "", &[], &[]).status, 404);
+    other.subscribe(&json!({}));
+    other.publish(&[("outrigger-delay", "1s")], "delayed");
+    client.settle(&client.take_one(), &json!({ "action": "reject" }));
+    other.ack(&other.take(1));
+    other.expect_counts([0, 0, 0]);
+    assert_eq!(replica.metric("outrigger_queue_replicas"), Some(1.0));
+}
+
+fn a_pull_takes_runs_of_a_key_or_ignores_keys(client: &Client) {
+    let count = some(150);
+    assert_eq!(client.subscribe(&json!({ "ordering": "runs" }))["ordering"], "runs");
+    client.call("PUT", "/subscriptions/audit", &json!({ "ordering": "none" }));
+    client.publish_batch((0..count).map(|number| json!({ "data": number, "ordering_key": (number % 3).to_string() })));
+    client.take_from("audit", count);
+    let mut numbers = Vec::new();
+    let mut pull_count = 0;
+    while numbers.len() < count {
+        let run = client.pull_with("billing", &json!({ "max_messages": 1_000, "wait_ms": 5_000 }));
+        client.ack(&run);
+        numbers.extend(run.iter().map(|message| message["data"].as_u64().unwrap()));
+        pull_count += 1;
+        assert!(pull_count < count / 6);
+    }
+    assert!((0..3).all(|key| numbers.iter().filter(|number| *number % 3 == key).is_sorted()), "{numbers:?}");
+}
+
+fn a_subscription_sets_its_own_number_of_leases(client: &Client) {
+    client.subscribe(&json!({ "max_in_flight": 3 }));
+    for _ in 0..11 {
+        publish_numbers(client, 1_000);
+    }
+    let first = client.take(3);
+    client.expect_none();
+    client.subscribe(&json!({ "max_in_flight": 10_000 }));
+    client.take(9_997);
+    client.expect_none();
+    client.expect_counts([11_000, 10_000, 0]);
+    client.ack(&first);
+}
+
+fn restarts_lose_nothing_under_a_delivery_limit(client: &Client) {
+    let count = some(40);
+    for round in 0..5 {
+        let (_killed, other) = start_ready(client, json!({ "installation": "restarted" }));
+        if round == 0 {
+            other.subscribe(&json!({}));
+            publish_numbers(&other, count);
+            other.publish_batch([json!({ "data": count, "ordering_key": "k" })].into_iter());
+        }
+        if round == 4 {
+            assert!(account_for(&other, count + 1) < count, "messages without a key are renewed");
+        } else {
+            other.take(count);
+        }
+    }
+}
+
+fn listing_keeps_dead_letters_under_a_delivery_limit(client: &Client) {
+    let count = some(10);
+    client.subscribe(&json!({}));
+    publish_numbers(client, count);
+    client.try_settle(&client.take(count), &json!({ "action": "reject" }));
+    for _ in 0..8 {
+        assert_eq!(client.dead_letters().len(), count);
+    }
+}
+
+/// The policy also matches the installation's internal queues. Only the messages beyond the prefetch can expire.
+fn nothing_is_dropped_under_a_message_ttl(client: &Client) {
+    let count = some(10);
+    let (_replica, other) = start_ready(client, json!({ "installation": "message-ttl", "prefetch": 2 }));
+    publish_numbers(&other, count);
+    other.subscribe(&json!({}));
+    other.publish_batch((count..3 * count).map(|number| json!({ "data": number, "delay_ms": number % 2 * 6_000 })));
+    eventually("the policy has removed messages", || !other.dead_letters().is_empty());
+    account_for(&other, 3 * count);
+    assert!(other.dead_letters()[0]["error"].as_str().unwrap().contains("expired"));
+}
+
+fn drop_head_makes_dead_letters(client: &Client) {
+    let (_replica, other) = start_ready(client, json!({ "installation": "dropping", "prefetch": 2 }));
+    other.subscribe(&json!({}));
+    publish_numbers(&other, some(30));
+    assert!(account_for(&other, some(30)) > 0);
+}
+
+fn a_length_limit_refuses_publishes(client: &Client) {
+    let (_replica, other) = start_ready(client, json!({ "installation": "limited", "prefetch": 2 }));
+    other.subscribe(&json!({}));
+    eventually("the queue is full", || other.request("POST", "/messages", &[], &[b'x'; 60]).status == 504);
+    assert!(other.dead_letters().is_empty());
+}
+
+fn an_unused_subscription_survives_queue_expiry(client: &Client) {
+    client.subscribe(&json!({}));
+    client.publish(&[], "kept");
+    // The broker checks every five seconds, and nothing signals that it has left the queue alone.
+    sleep(Duration::from_secs(15));
+    assert_eq!(client.take_one()["data"], "kept");
+}
+
+fn a_deleted_queue_is_reported(client: &Client) {
+    client.subscribe(&json!({}));
+    publish_numbers(client, some(5));
+    client.take(some(5));
+    client.expect_counts([some(5) as u64, some(5) as u64, 0]);
+    neighbour(client, "delete_queue", &json!([format!("{}.billing", client.topic)]));
+    expect_loss(client, "deleted", some(5));
+}
+
+fn a_full_neighbour_makes_the_outcome_unknown(client: &Client) {
+    client.subscribe(&json!({}));
+    neighbour(
+        client,
+        "bind",
+        &json!([client.topic, "full", "#", { "x-max-length": 0, "x-overflow": "reject-publish" }]),
+    );
+    assert_eq!(client.request("POST", "/messages", &[], b"stored").status, 504);
+    client.take_one();
+}
+
+fn unrouted_messages_are_shown(client: &Client) {
+    neighbour(client, "bind", &json!([client.topic, format!("{}.billing", client.topic), "order.*", {}]));
+    client.subscribe(&json!({}));
+    publish_numbers(client, some(25));
+    let series = format!(r#"outrigger_queue_unrouted_messages{{tenant="default",topic="{}"}}"#, client.topic);
+    expect_metric(client, &series, some(25));
+}
+
+fn binding_keys_can_be_set_and_changed(client: &Client) {
+    let foreign = br#"{"queue": "_bank.orders.billing"}"#;
+    assert_eq!(client.request("PUT", "/subscriptions/billing", &[], foreign).status, 400);
+    for (pattern, wanted) in [("*.paid", "order.paid"), ("cart.#", "cart.left")] {
+        client.subscribe(&json!({ "queue": "payments inbox", "binding_keys": [pattern] }));
+        for key in ["order.paid", "cart.left"] {
+            client.publish(&[("outrigger-routing-key", key)], key);
+        }
+        assert_eq!(client.take_one()["data"], wanted);
+        client.expect_none();
+    }
+    assert_eq!(client.request("PUT", "/subscriptions/audit", &[], br#"{"queue": "payments inbox"}"#).status, 400);
+}
+
+fn a_priority_does_not_reorder_a_key(client: &Client) {
+    let priorities = ["0", "1", "9", "2"];
+    client.publish_batch(
+        priorities
+            .iter()
+            .map(|priority| json!({ "data": 0, "ordering_key": "k", "headers": { "amqp-priority": priority } })),
+    );
+    for priority in priorities {
+        let message = client.take_one();
+        assert_eq!(message["headers"]["amqp-priority"], priority);
+        client.ack(&[message]);
+    }
+}
+
+fn a_dead_letter_keeps_lists_and_tables(client: &Client) {
+    client.subscribe(&json!({}));
+    neighbour(
+        client,
+        "publish",
+        &json!([client.topic, { "list": [1, "a"], "table": { "a": true }, "number": 5, "none": null }]),
+    );
+    let message = client.take_one();
+    client.settle(&message, &json!({ "action": "reject" }));
+    assert_eq!(client.dead_letters()[0]["headers"], message["headers"]);
+}
+
+fn an_evicted_unreadable_message_is_listed_with_the_others(client: &Client) {
+    let (_replica, other) = start_ready(client, json!({ "installation": "unreadable", "prefetch": 1 }));
+    other.subscribe(&json!({}));
+    other.publish(&[], "held");
+    let held = other.take_one();
+    neighbour(client, "publish_expired", &json!([client.topic]));
+    eventually("the broker has evicted it", || payloads(&other.dead_letters()) == ["7"]);
+    other.settle(&held, &json!({ "action": "reject" }));
+    assert_eq!(other.call("POST", "/subscriptions/billing/dead-letters/redrive", &json!({ "all": true }))["count"], 2);
+    other.expect_counts([2, 0, 0]);
+}
+
+fn compaction_is_counted(client: &Client) {
+    let config = json!({ "cleanup.policy": "compact", "segment.ms": "1000", "min.cleanable.dirty.ratio": "0" });
+    neighbour(client, "create", &json!([client.topic, 1, config]));
+    client.subscribe(&json!({}));
+    client.publish_batch((0..=some(10)).map(|number| json!({ "data": number, "ordering_key": "k" })));
+    // Only a later record closes the segment.
+    sleep(Duration::from_millis(1_100));
+    client.publish(&[("outrigger-ordering-key", "other")], "last");
+    neighbour(client, "await_compaction", &json!([client.topic]));
+    client.take(2);
+    expect_loss(client, "compaction", some(10));
+}
+
+fn retention_is_counted(client: &Client) {
+    neighbour(client, "create", &json!([client.topic]));
+    client.subscribe(&json!({}));
+    publish_numbers(client, some(50) + 10);
+    neighbour(client, "delete_records", &json!([client.topic, some(50)]));
+    client.ack(&client.take(10));
+    client.expect_counts([0, 0, 0]);
+    expect_loss(client, "retention", some(50));
+}
+
+fn small_messages_pass_a_low_size_limit(client: &Client) {
+    neighbour(client, "create", &json!([client.topic]));
+    for limit in [some(65_536), some(3_000)] {
+        neighbour(client, "configure", &json!([client.topic, { "max.message.bytes": limit.to_string() }]));
+        client.publish_batch((0..400).map(|_| json!({ "data": "x".repeat(1_000) })));
+    }
+    assert_eq!(client.request("POST", "/messages", &[], &[b'x'; 7_000]).status, 413);
+    assert_eq!(client.call("GET", "", &Value::Null)["messages"], 800);
+}
+
+fn a_slow_key_stalls_only_its_partition(client: &Client) {
+    neighbour(client, "create", &json!([client.topic, 6]));
+    for partition in 0..2 {
+        neighbour(
+            client,
+            "produce",
+            &json!([client.topic, partition, partition.to_string(), vec!["slow"; some(2_000)]]),
+        );
+        client.take_one();
+    }
+    neighbour(client, "produce", &json!([client.topic, 4, null, vec!["quick"; 50]]));
+    assert_eq!(payloads(&client.take(50)), ["quick"; 50]);
+}
+
+fn a_prepared_topic_keeps_all_dead_letters(client: &Client) {
+    let topic = format!("__outrigger.dead.{}.billing", client.topic);
+    neighbour(client, "create", &json!([topic, 6, { "cleanup.policy": "compact" }]));
+    publish_numbers(client, some(30));
+    client.try_settle(&client.take(some(30)), &json!({ "action": "reject" }));
+    assert_eq!(client.dead_letters().len(), some(30));
+}
+
+fn a_catalogue_is_verified_and_written_again(client: &Client) {
+    let catalogue = "__outrigger-prepared.catalogue";
+    let compacted = json!({ "cleanup.policy": "compact" });
+    neighbour(client, "create", &json!([catalogue]));
+    let (replica, other) = start_with(client, json!({ "installation": "prepared" }));
+    eventually("the setting is named", || {
+        other.request("PUT", "", &[], &[]).text().contains("set cleanup.policy=compact")
+    });
+    neighbour(client, "configure", &json!([catalogue, compacted]));
+    replica.wait_until_ready();
+    other.subscribe(&json!({ "max_attempts": 4 }));
+    neighbour(client, "recreate", &json!([catalogue, compacted]));
+    let (_second, reader) = start_ready(client, json!({ "installation": "prepared" }));
+    eventually("a new replica knows the subscription", || {
+        reader.request("GET", "", &[], &[]).text().contains(r#""max_attempts":4"#)
+    });
+}
+
+fn a_compacted_topic_refuses_only_messages_without_a_key(client: &Client) {
+    neighbour(client, "create", &json!([client.topic, 1, { "cleanup.policy": "compact" }]));
+    let messages = json!([{ "data": 0, "ordering_key": "k" }, { "data": 1 }, { "data": 2, "delay_ms": 500 }]);
+    let response = client.call("POST", "/messages/batch", &json!({ "messages": messages }));
+    let codes = [0, 1, 2].map(|index| response["results"][index]["error"]["code"].as_str());
+    assert_eq!(codes, [None, Some("invalid"), Some("invalid")], "{response}");
+}
+
+fn a_tombstone_differs_from_an_empty_value(client: &Client) {
+    client.subscribe(&json!({}));
+    neighbour(client, "produce", &json!([client.topic, 0, null, [null, ""]]));
+    let messages = client.take(2);
+    assert_eq!([0, 1].map(|index| messages[index]["headers"]["kafka-tombstone"].as_str()), [Some("true"), None]);
+}
+
+fn the_new_group_protocol_works(client: &Client) {
+    let kafka = json!({ "properties": { "group.protocol": "consumer" } });
+    let (_replica, other) = start_ready(client, json!({ "installation": "modern", "kafka": kafka }));
+    other.publish(&[], "a");
+    other.settle(&other.take_one(), &json!({ "action": "nack", "delay_ms": 100 }));
+    other.ack(&other.take(1));
+    other.expect_counts([0, 0, 0]);
+}
+
+fn one_group_serves_two_topics(client: &Client) {
+    let other = Client::new(&client.addresses, "second-of-a-group");
+    for round in 0..2 {
+        for member in [client, &other] {
+            member.subscribe(&json!({ "group": "shared" }));
+            member.publish(&[], &round.to_string());
+            assert_eq!(member.take_one()["data"], round.to_string(), "the earlier message is still leased");
+        }
+    }
+}
