@@ -1,7 +1,7 @@
 //! Divides a session's window among Kafka partitions, so that a slow one does not stall the others. Decides only.
 //!
 //! Partitions that are being fetched share one pool. When it is full and hardly drains, the fullest partitions are paused. They
-//! leave the pool with their messages, and the others get half of the room that is left.
+//! leave the pool with their messages, and the others get half of the remaining messages and a quarter of the remaining memory.
 
 /// The messages of a partition or a pool.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -71,7 +71,7 @@ impl Shares {
         let count_max = self.limit.count.saturating_sub(paused.count / 2).max(fair_count);
         // An eighth of the memory is kept for the time when a partition has been paused.
         let free_bytes = self.limit.bytes.saturating_sub(paused.bytes);
-        let bytes_max = if paused.count == 0 { free_bytes / 8 * 7 } else { free_bytes.div_ceil(2) };
+        let bytes_max = if paused.count == 0 { free_bytes / 8 * 7 } else { free_bytes.div_ceil(4) };
         (pooled.count < count_max && pooled.bytes < bytes_max)
             .then(|| Load { count: count_max - pooled.count, bytes: bytes_max - pooled.bytes })
     }

@@ -1,5 +1,5 @@
 //! RabbitMQ as the backend, in its usual layout: a topic is a topic exchange, and a subscription is a quorum queue that is
-//! bound to it with `#`.
+//! bound to it with `#`, or with its own keys.
 //!
 //! An exchange drops a message that no queue is bound for. So publishes are mandatory, and a returned message goes to the
 //! topic's queue of unrouted messages, which the first subscription consumes before its own.

@@ -14,7 +14,7 @@ fn fill(shares: &mut Shares, index: usize, bytes: u64) -> u64 {
 
 #[test]
 fn each_partition_gets_room_while_the_others_are_stalled() {
-    for (partition_count, bytes) in [(2, 0), (7, 100), (4, 500_000), (200, 1_000)] {
+    for (partition_count, bytes) in [(2, 0), (7, 100), (4, 500_000), (6, 500_000), (8, 500_000), (200, 1_000)] {
         let mut shares = Shares::new(LIMIT);
         shares.assign(partition_count);
         let mut total = 0;
