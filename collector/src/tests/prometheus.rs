@@ -134,7 +134,8 @@ async fn responses_have_the_frame_that_grafana_reads() {
         ("/api/v1/label/__name__/values", json!(["orders_total"])),
         ("/prometheus/api/v1/labels", json!(["__name__", "job"])),
         // Grafana's cache ends its queries at the last full hour.
-        ("/api/v1/label/job/values?start=1&end=2", json!(["cart", "stock"])),
+        (&format!("/api/v1/label/job/values?start=1&end={}", seconds - 3_600), json!(["cart", "stock"])),
+        (&format!("/api/v1/label/job/values?start=1&end={}", seconds - 86_400), json!([])),
         ("/api/v1/label/job/values?match%5B%5D=orders_total%7Bjob!%3D%22cart%22%7D", json!(["stock"])),
         ("/api/v1/series?match%5B%5D=%7Bjob%3D%22cart%22%7D", json!([{"__name__": "orders_total", "job": "cart"}])),
         ("/api/v1/rules", json!({"groups": []})),

@@ -4,6 +4,7 @@ use crate::PromqlError;
 use crate::meter::Meter;
 use crate::plan::Moment;
 use crate::rows::{GAP, Grid, Stretch};
+use std::ops::Range;
 
 /// A stretch of time for each step: after `end - range`, up to `end`.
 #[derive(Debug, Clone, Copy)]
@@ -48,7 +49,7 @@ impl Frame {
     }
 
     /// The windows of some steps.
-    pub(crate) fn for_steps(self, steps: std::ops::Range<usize>) -> Frame {
+    pub(crate) fn for_steps(self, steps: Range<usize>) -> Frame {
         let grid = Grid { first_ms: self.grid.time(steps.start), count: steps.len(), ..self.grid };
         Frame { grid, first_end_ms: self.end_ms(steps.start), ..self }
     }
@@ -67,11 +68,42 @@ impl Frame {
     }
 
     /// Calls `each` for every step, in order. Both ends of the windows only go forward, so all steps together look at each sample once.
-    pub(crate) fn each_window(&self, samples: Stretch<'_>, mut each: impl FnMut(Window)) {
+    pub(crate) fn each_window(&self, samples: Stretch<'_>, each: impl FnMut(Window)) {
+        self.each_window_in(0..self.grid.count, samples, each);
+    }
+
+    /// Computes a value for each window that has samples, in order. The other steps are gaps.
+    pub(crate) fn map_windows(&self, samples: Stretch<'_>, mut value: impl FnMut(Window) -> f64) -> Vec<f64> {
+        let mut values = vec![GAP; self.grid.count];
+        self.each_window_in(self.steps_around(samples.times_ms), samples, |window| {
+            if window.low < window.high {
+                values[window.step] = value(window);
+            }
+        });
+        values
+    }
+
+    /// The steps whose windows may hold these ascending times. A pod's series covers few steps of a month.
+    fn steps_around(&self, times_ms: &[i64]) -> Range<usize> {
+        let Some((first_ms, last_ms)) = times_ms.first().zip(times_ms.last()) else { return 0..0 };
+        if self.advance_ms == 0 {
+            return 0..self.grid.count;
+        }
+        self.steps_before(*first_ms)..self.steps_before(last_ms.saturating_add(self.range_ms))
+    }
+
+    /// Counts the windows that end before a time. They must advance.
+    fn steps_before(&self, time_ms: i64) -> usize {
+        let distance_ms = time_ms.saturating_sub(self.first_end_ms).max(0).unsigned_abs();
+        let steps = distance_ms.div_ceil(self.advance_ms.unsigned_abs());
+        usize::try_from(steps).unwrap_or(usize::MAX).min(self.grid.count)
+    }
+
+    fn each_window_in(&self, steps: Range<usize>, samples: Stretch<'_>, mut each: impl FnMut(Window)) {
         let mut low = Edge::default();
         let mut high = Edge::default();
-        let mut end_ms = self.first_end_ms;
-        for step in 0..self.grid.count {
+        let mut end_ms = self.end_ms(steps.start);
+        for step in steps {
             high.pass(samples.times_ms, end_ms);
             low.pass(samples.times_ms, end_ms - self.range_ms);
             each(Window { step, low: low.position, high: high.position, end_ms });
@@ -89,12 +121,12 @@ impl Frame {
         mut value: impl FnMut(Window) -> f64,
     ) -> Result<Vec<f64>, PromqlError> {
         let mut outcome = Ok(());
-        let mut values = Vec::with_capacity(self.grid.count);
-        self.each_window(samples, |window| {
-            if outcome.is_ok() {
-                outcome = meter.worked(window.high - window.low);
-                values.push(if window.low == window.high { GAP } else { value(window) });
+        let values = self.map_windows(samples, |window| {
+            if outcome.is_err() {
+                return GAP;
             }
+            outcome = meter.worked(window.high - window.low);
+            value(window)
         });
         outcome.map(|()| values)
     }

@@ -5,7 +5,6 @@
 
 mod averages;
 mod changes;
-mod counting;
 mod edges;
 mod extremes;
 mod histogram_rates;
@@ -84,16 +83,12 @@ fn over_floats(
         OverRange::Mad => quantiles::median_deviation(samples, frame, meter)?,
         OverRange::Stddev => spread::variance(samples, frame, f64::sqrt),
         OverRange::Stdvar => spread::variance(samples, frame, |variance| variance),
-        OverRange::Count => counting::count(samples, frame),
-        OverRange::Present => counting::over_one_series(samples, frame, |_| 1.0),
-        OverRange::First => counting::over_one_series(samples, frame, |window| samples.values[window.low]),
-        OverRange::Last => counting::over_one_series(samples, frame, |window| samples.values[window.high - 1]),
-        OverRange::TimeOfFirst => {
-            counting::over_one_series(samples, frame, |window| seconds(samples.times_ms[window.low]))
-        }
-        OverRange::TimeOfLast => {
-            counting::over_one_series(samples, frame, |window| seconds(samples.times_ms[window.high - 1]))
-        }
+        OverRange::Count => frame.map_windows(samples, |window| size(window.high - window.low)),
+        OverRange::Present => frame.map_windows(samples, |_| 1.0),
+        OverRange::First => frame.map_windows(samples, |window| samples.values[window.low]),
+        OverRange::Last => frame.map_windows(samples, |window| samples.values[window.high - 1]),
+        OverRange::TimeOfFirst => frame.map_windows(samples, |window| seconds(samples.times_ms[window.low])),
+        OverRange::TimeOfLast => frame.map_windows(samples, |window| seconds(samples.times_ms[window.high - 1])),
     })
 }
 

@@ -19,7 +19,7 @@ use crate::open_samples::OpenSamples;
 use crate::series_kind::{LiveSeriesPart, SeriesKind};
 use basics::{TenantId, TextHash, error_chain};
 use engine::manifest::PartEntry;
-use engine::series::{FoundRow, GroupFinder, LabelHash, RowKinds};
+use engine::series::{FoundRow, GroupFinder, LabelHash, RowKinds, RowScope};
 use engine::{PartError, SeriesTombstones, TenantView};
 use model::{
     FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QueryWatch, Samples, SeriesError, SeriesSelection,
@@ -246,6 +246,7 @@ impl SeriesSnapshot {
         &self,
         selection: &SeriesSelection,
         kinds: RowKinds,
+        scope: RowScope,
         watch: &dyn QueryWatch,
         each: EachGroup<'_>,
     ) -> Result<(), SeriesError> {
@@ -260,7 +261,7 @@ impl SeriesSnapshot {
                 part.prefetch_remote();
             }
             let mut finder = match part.part().finder(selection, kinds, self.deleted_series.for_part(part)) {
-                Ok(finder) => finder,
+                Ok(finder) => finder.with_scope(scope),
                 Err(error) => {
                     self.miss_part(part, &error)?;
                     continue;
@@ -275,7 +276,9 @@ impl SeriesSnapshot {
                         break;
                     }
                 }
-                each(number, &mut finder, &found)?;
+                if !found.is_empty() {
+                    each(number, &mut finder, &found)?;
+                }
             }
         }
         Ok(())
@@ -292,7 +295,7 @@ impl SeriesSnapshot {
         let may_add = among.is_none();
         let mut table = among.unwrap_or_default();
         table.sources.fill_with(Sources::default);
-        self.each_group(selection, kinds, watch, &mut |part, finder, found| {
+        self.each_group(selection, kinds, RowScope::All, watch, &mut |part, finder, found| {
             // Reserve before allocating.
             hold(watch, found.len())?;
             let before = table.sources.len();

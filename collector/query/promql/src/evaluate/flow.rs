@@ -427,14 +427,13 @@ fn newest_samples(
     wanted: Newest,
     meter: &Meter<'_>,
 ) -> Result<Values, PromqlError> {
-    let mut floats = Vec::with_capacity(frame.grid.count);
-    frame.each_window(samples, |window| {
-        floats.push(newest_index(samples, window).map_or(GAP, |newest| match wanted {
+    let floats = frame.map_windows(samples, |window| {
+        newest_index(samples, window).map_or(GAP, |newest| match wanted {
             Newest::Value => samples.values[newest],
             Newest::TimeOfFloat if samples.histogram(newest).is_some() => f64::NAN,
             Newest::Time | Newest::TimeOfFloat => seconds(samples.times_ms[newest]),
             Newest::StartTime => seconds(samples.start_ms(newest)),
-        }));
+        })
     });
     let mut histograms = Vec::new();
     if wanted == Newest::Value && !samples.histograms.is_empty() {

@@ -25,8 +25,7 @@ impl Summary for Mean {
 pub(super) fn average(samples: Stretch<'_>, frame: &Frame) -> Vec<f64> {
     let mut sums = SlidingWindow::new();
     let mut means = SlidingWindow::new();
-    let mut values = Vec::with_capacity(frame.grid.count);
-    frame.each_window(samples, |window| {
+    frame.map_windows(samples, |window| {
         let low = window.low;
         let high = window.high;
         let average = match sums.over(low, high, |index| Sum::new(samples.values[index])) {
@@ -35,7 +34,6 @@ pub(super) fn average(samples: Stretch<'_>, frame: &Frame) -> Vec<f64> {
                 .map(|mean| mean.mean.value()),
             sum => sum.map(|sum| sum.value() / size(high - low)),
         };
-        values.push(average.unwrap_or(GAP));
-    });
-    values
+        average.unwrap_or(GAP)
+    })
 }

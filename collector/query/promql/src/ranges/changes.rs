@@ -7,7 +7,7 @@ use crate::frame::Frame;
 use crate::histograms::{self, is_same, work};
 use crate::meter::Meter;
 use crate::plan::function::OverRange;
-use crate::rows::{GAP, Stretch};
+use crate::rows::Stretch;
 
 /// NaN after NaN is not a change.
 #[inline]
@@ -78,10 +78,5 @@ pub(super) fn count(samples: Stretch<'_>, frame: &Frame, is_counted: impl Fn(usi
         counted += usize::from(is_counted(index));
         until.push(counted);
     }
-    let mut values = Vec::with_capacity(frame.grid.count);
-    frame.each_window(samples, |window| {
-        let is_empty = window.low == window.high;
-        values.push(if is_empty { GAP } else { size(until[window.high - 1] - until[window.low]) });
-    });
-    values
+    frame.map_windows(samples, |window| size(until[window.high - 1] - until[window.low]))
 }

@@ -46,9 +46,5 @@ fn extremes<const IS_MAX: bool, P: Copy>(
     wanted: impl Fn(Extreme<IS_MAX, P>) -> f64,
 ) -> Vec<f64> {
     let mut sliding = SlidingWindow::new();
-    let mut values = Vec::with_capacity(frame.grid.count);
-    frame.each_window(samples, |window| {
-        values.push(sliding.over(window.low, window.high, &value_at).map_or(GAP, &wanted));
-    });
-    values
+    frame.map_windows(samples, |window| sliding.over(window.low, window.high, &value_at).map_or(GAP, &wanted))
 }

@@ -19,23 +19,19 @@ pub(super) fn over_range(function: OverRange, samples: Stretch<'_>, frame: &Fram
     let has_starts = is_counter && samples.has_starts();
     let mut resets = Resets::at(if is_counter { reset_positions(samples) } else { Vec::new() }, samples.values);
     let mut reach = Reach::default();
-    let mut values = Vec::with_capacity(frame.grid.count);
-    frame.each_window(samples, |window| {
+    frame.map_windows(samples, |window| {
         if has_starts && let Some(factor) = reach.since_start(samples, window, frame.range_ms, per) {
-            values.push((samples.values[window.high - 1] + resets.lost_in(window)) * factor);
-            return;
+            return (samples.values[window.high - 1] + resets.lost_in(window)) * factor;
         }
         if window.high - window.low < 2 {
-            values.push(GAP);
-            return;
+            return GAP;
         }
         let first = samples.values[window.low];
         let last = samples.values[window.high - 1];
         let change = last - first + resets.lost_in(window);
         reach.measure(samples, window, frame.range_ms, per);
-        values.push(change * if is_counter { reach.for_counter(first, change, per) } else { reach.factor });
-    });
-    values
+        change * if is_counter { reach.for_counter(first, change, per) } else { reach.factor }
+    })
 }
 
 /// How far a range is extrapolated beyond its samples.
@@ -144,18 +140,15 @@ impl Resets {
 
 /// `irate` per second, which counts from zero after a reset, and `idelta`.
 pub(super) fn between_last_two(samples: Stretch<'_>, frame: &Frame, is_rate: bool) -> Vec<f64> {
-    let mut values = Vec::with_capacity(frame.grid.count);
-    frame.each_window(samples, |window| {
+    frame.map_windows(samples, |window| {
         if window.high - window.low < 2 {
-            let interval = (is_rate && window.low < window.high).then(|| interval_of_delta(samples, window.low));
-            values.push(interval.flatten().map_or(GAP, |interval| samples.values[window.low] / interval));
-            return;
+            let interval = if is_rate { interval_of_delta(samples, window.low) } else { None };
+            return interval.map_or(GAP, |interval| samples.values[window.low] / interval);
         }
         let before = samples.values[window.high - 2];
         let last = samples.values[window.high - 1];
         let change = if is_rate && is_float_reset(samples, window.high - 1) { last } else { last - before };
         let elapsed = seconds(samples.times_ms[window.high - 1] - samples.times_ms[window.high - 2]);
-        values.push(if is_rate { change / elapsed } else { change });
-    });
-    values
+        if is_rate { change / elapsed } else { change }
+    })
 }

@@ -13,10 +13,8 @@ impl Summary for Moments {
 
 pub(super) fn variance(samples: Stretch<'_>, frame: &Frame, wanted: impl Fn(f64) -> f64) -> Vec<f64> {
     let mut sliding = SlidingWindow::new();
-    let mut values = Vec::with_capacity(frame.grid.count);
-    frame.each_window(samples, |window| {
+    frame.map_windows(samples, |window| {
         let moments = sliding.over(window.low, window.high, |index| Moments::from_value(samples.values[index]));
-        values.push(moments.map_or(GAP, |moments: Moments| wanted(moments.variance())));
-    });
-    values
+        moments.map_or(GAP, |moments: Moments| wanted(moments.variance()))
+    })
 }

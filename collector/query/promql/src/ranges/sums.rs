@@ -13,10 +13,8 @@ impl Summary for Sum {
 
 pub(super) fn sum(samples: Stretch<'_>, frame: &Frame) -> Vec<f64> {
     let mut sums = SlidingWindow::new();
-    let mut values = Vec::with_capacity(frame.grid.count);
-    frame.each_window(samples, |window| {
+    frame.map_windows(samples, |window| {
         let sum = sums.over(window.low, window.high, |index| Sum::new(samples.values[index]));
-        values.push(sum.map_or(GAP, Sum::value));
-    });
-    values
+        sum.map_or(GAP, Sum::value)
+    })
 }

@@ -58,16 +58,14 @@ pub(super) fn prediction(samples: Stretch<'_>, frame: &Frame, ahead: &Numbers) -
 
 fn lines(samples: Stretch<'_>, frame: &Frame, wanted: impl Fn(Line, Window) -> f64) -> Vec<f64> {
     let mut sliding = SlidingWindow::new();
-    let mut values = Vec::with_capacity(frame.grid.count);
-    frame.each_window(samples, |window| {
+    frame.map_windows(samples, |window| {
         let line = sliding.over(window.low, window.high, |index| line_at(samples, index));
         // One point has no direction.
-        values.push(match line {
+        match line {
             Some(line) if window.high - window.low > 1 => wanted(line, window),
             _ => GAP,
-        });
-    });
-    values
+        }
+    })
 }
 
 /// Builds the regression state of a single sample.

@@ -35,7 +35,7 @@ pub use labels::{LabelTexts, compare_labels};
 pub use lists::RowKinds;
 pub use merge::{MergedSeries, SLICE_COUNTS, merge_series};
 pub use overlap::{exemplar_window, is_outranked, push_arrival, put_in_order, thin_exemplars};
-pub use part::{FoundRow, GroupFinder, SeriesContext, SeriesPart};
+pub use part::{FoundRow, GroupFinder, RowScope, SeriesContext, SeriesPart};
 pub use reader::RowReader;
 pub use schema::SeriesColumns;
 pub use write::{SAMPLE_BYTES, SeriesSettings, SeriesWriter, WrittenSeries};

@@ -2,7 +2,7 @@
 
 use super::SeriesSnapshot;
 use basics::TextHash;
-use engine::series::RowKinds;
+use engine::series::{RowKinds, RowScope};
 use model::{NAME_LABEL, QueryWatch, SeriesError, SeriesSelection};
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
@@ -18,7 +18,7 @@ impl SeriesSnapshot {
         for name in &self.ask(|external| external.distinct(None, selection, RowKinds::SAMPLES, watch))? {
             names.add(name);
         }
-        self.each_group(selection, RowKinds::SAMPLES, watch, &mut |_, finder, found| {
+        self.each_group(selection, RowKinds::SAMPLES, RowScope::All, watch, &mut |_, finder, found| {
             finder.each_name(found, &mut |name| names.add(name));
             Ok(())
         })?;
@@ -62,7 +62,8 @@ impl SeriesSnapshot {
         for value in &self.ask(|external| external.distinct(Some(label), selection, kinds, watch))? {
             values.add(value);
         }
-        self.each_group(selection, kinds, watch, &mut |_, finder, found| {
+        let scope = if label == NAME_LABEL { RowScope::OnePerMetric } else { RowScope::All };
+        self.each_group(selection, kinds, scope, watch, &mut |_, finder, found| {
             finder.each_value(found, label, &mut |value| values.add(value));
             Ok(())
         })?;

@@ -186,3 +186,24 @@ fn expired_samples_leave_a_part_that_has_later_ones() {
         (2, 2, 2)
     );
 }
+
+#[test]
+fn the_listed_metrics_are_those_of_the_series_in_the_range() {
+    let disk = FaultyDisk::new(1);
+    let store = open(&disk).unwrap();
+    let requests: Vec<Request> = (0..60).zip(0..).map(|(number, time)| sample(number, time * 7 % 60, 1.0)).collect();
+    for request in &requests {
+        write(&store, request);
+    }
+    seal(&store, &requests).unwrap();
+    let snapshot = store.snapshot(TENANTS[0]);
+    for first_ms in 0..60 {
+        let selection = SeriesSelection { first_ms, last_ms: first_ms + first_ms % 9, ..all_time() };
+        let found = snapshot.find(&selection, &Patient).unwrap();
+        let mut names: Vec<Box<str>> =
+            found.iter().filter_map(|series| series.labels.value("__name__")).map(|name| Box::from(&**name)).collect();
+        names.sort();
+        names.dedup();
+        assert_eq!(snapshot.label_values("__name__", &selection, &Patient).unwrap(), names, "{first_ms}");
+    }
+}

@@ -126,19 +126,16 @@ impl Params {
         Ok(if limit == 0 { usize::MAX } else { limit })
     }
 
-    /// The selectors of `match[]`, each with the requested time range. A listing extends to now: some clients send the
-    /// last full hour as the end, and would never see a service that started since.
+    /// The selectors of `match[]`, each with the requested time range.
     pub(crate) fn selections(
         &self,
         now: Timestamp,
         watch: &dyn QueryWatch,
     ) -> Result<Vec<SeriesSelection>, PrometheusError> {
-        let now_ms = now.as_millis();
-        let first_ms = self.time("start", now)?.unwrap_or(i64::MIN / 2);
-        let last_ms = self.time("end", now)?.unwrap_or(i64::MAX / 2).max(now_ms);
+        let all = self.all_series(now)?;
         Ok(promql::matchers(self.selectors(), watch)?
             .into_iter()
-            .map(|matchers: Vec<LabelMatcher>| SeriesSelection { matchers, first_ms, last_ms })
+            .map(|matchers: Vec<LabelMatcher>| SeriesSelection { matchers, ..all })
             .collect())
     }
 
@@ -152,7 +149,17 @@ impl Params {
         if !selections.is_empty() {
             return Ok(selections);
         }
+        Ok(vec![self.all_series(now)?])
+    }
+
+    /// Selects every series of the requested time range.
+    fn all_series(&self, now: Timestamp) -> Result<SeriesSelection, PrometheusError> {
         let first_ms = self.time("start", now)?.unwrap_or(i64::MIN / 2);
-        Ok(vec![SeriesSelection { matchers: Vec::new(), first_ms, last_ms: i64::MAX / 2 }])
+        let past_end_ms = self.time("end", now)?.filter(|end_ms| *end_ms < now.as_millis() - RECENT_END_MS);
+        Ok(SeriesSelection { matchers: Vec::new(), first_ms, last_ms: past_end_ms.unwrap_or(i64::MAX / 2) })
     }
 }
+
+/// A listing that ends at most this long ago has no end. Some clients send the last full hour, and would never see a service that
+/// started since.
+const RECENT_END_MS: i64 = 2 * 3_600_000;

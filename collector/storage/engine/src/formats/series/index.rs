@@ -9,6 +9,7 @@ use crate::formats::series::lists::{BASIC_LISTS, LISTS, List, RowKind, RowKinds}
 use crate::formats::series::pages::PageAt;
 use crate::formats::series::{EXPONENT_MAX, HISTOGRAM_COUNTS, LabelHash, SeriesColumns};
 use std::collections::HashMap;
+use std::ops::Range;
 
 /// How the values of a row are written: as whole numbers with this exponent, or with all of their bits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -59,6 +60,14 @@ pub(crate) struct GroupRows {
     pub(crate) lengths: [Vec<u32>; LISTS - BASIC_LISTS],
     /// By list.
     pub(crate) pages: [Vec<PageAt>; LISTS],
+}
+
+impl RowFacts {
+    /// How many elements it has in one of the lists that every file has.
+    fn basic_length(&self, list: List) -> u32 {
+        let is_used = list == List::Times || (list == List::Doubles) == (self.form == ValueForm::Bits);
+        if is_used { self.count } else { 0 }
+    }
 }
 
 impl GroupFacts {
@@ -413,10 +422,17 @@ impl GroupRows {
         let facts = &self.rows[row];
         let length = match (list as usize).checked_sub(BASIC_LISTS) {
             Some(further) => self.lengths[further].get(row).copied().unwrap_or(0),
-            None if list == List::Times || (list == List::Doubles) == (facts.form == ValueForm::Bits) => facts.count,
-            None => 0,
+            None => facts.basic_length(list),
         };
         length as usize
+    }
+
+    /// How many elements some rows have in a list.
+    pub(crate) fn total_length(&self, rows: Range<usize>, list: List) -> usize {
+        if let Some(further) = (list as usize).checked_sub(BASIC_LISTS) {
+            return self.lengths[further].get(rows).unwrap_or_default().iter().map(|length| *length as usize).sum();
+        }
+        self.rows[rows].iter().map(|facts| facts.basic_length(list) as usize).sum()
     }
 
     /// The most memory of a row's histograms, in buckets; 0 for other rows.

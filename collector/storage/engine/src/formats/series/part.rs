@@ -92,6 +92,8 @@ impl SeriesPart {
             kinds,
             deletes,
             known,
+            scope: RowScope::All,
+            last_metric: None,
             listed: Vec::new(),
             shared: Vec::new(),
         })
@@ -252,12 +254,24 @@ pub struct GroupFinder<'a> {
     deletes: PartDeletes,
     /// For each matcher what is known of each text.
     known: Vec<Vec<TextVerdict>>,
+    scope: RowScope,
+    /// With [`RowScope::OnePerMetric`], the number of the name of the row that was found last.
+    last_metric: Option<u32>,
     /// The rows of the row group that was searched last.
     rows: Arc<GroupRows>,
     /// The texts that were listed already.
     listed: Vec<bool>,
     /// The texts that are used in label sets, each allocated once.
     shared: Vec<Option<Arc<str>>>,
+}
+
+/// Which of the matching rows a finder returns.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RowScope {
+    /// Every one.
+    All,
+    /// At least one of each metric. A list of metrics then costs the same however many series each has.
+    OnePerMetric,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -271,6 +285,12 @@ enum TextVerdict {
 type LabelTests = Option<Vec<(usize, usize)>>;
 
 impl GroupFinder<'_> {
+    /// Sets which of the matching rows are found.
+    #[must_use]
+    pub fn with_scope(self, scope: RowScope) -> Self {
+        GroupFinder { scope, ..self }
+    }
+
     /// How many row groups there are.
     pub fn groups(&self) -> usize {
         self.contents.groups.len()
@@ -295,16 +315,19 @@ impl GroupFinder<'_> {
         if facts.least_ms > *last_ms || facts.most_ms < *first_ms || !may_have_name || !self.kinds.meets(facts.kinds) {
             return Ok(Ok(()));
         }
+        if facts.names.0 == facts.names.1 && self.last_metric == Some(facts.names.0) {
+            return Ok(Ok(()));
+        }
         self.rows = self.contents.rows(group, &self.part.context.cache)?;
         let contents = &self.contents;
         let rows = &self.rows;
         let mut tests_by_set: Vec<Option<LabelTests>> = vec![None; contents.sets.len()];
         let number = u32::try_from(group).unwrap_or(u32::MAX);
-        let of_name = match wanted {
+        let mut candidates = match wanted {
             Some(wanted) => read_rows(contents, rows, wanted),
             None => 0..rows.rows.len(),
         };
-        'rows: for row in of_name {
+        'rows: while let Some(row) = candidates.next() {
             let facts = &rows.rows[row];
             if facts.first_ms > *last_ms || facts.last_ms < *first_ms || !self.kinds.has(facts.kind) {
                 continue;
@@ -333,8 +356,17 @@ impl GroupFinder<'_> {
                     continue 'rows;
                 }
             }
-            if contents.left_of(rows, row, (*first_ms, *last_ms), &self.deletes).is_none_or(|left| !left.is_empty()) {
-                found.push(FoundRow { group: number, row: u32::try_from(row).unwrap_or(u32::MAX) });
+            if contents.left_of(rows, row, (*first_ms, *last_ms), &self.deletes).is_some_and(|left| left.is_empty()) {
+                continue;
+            }
+            found.push(FoundRow { group: number, row: u32::try_from(row).unwrap_or(u32::MAX) });
+            if self.scope == RowScope::OnePerMetric
+                && let Some(index) = contents.position(set, NAME_LABEL)
+            {
+                self.last_metric = Some(values[index]);
+                let name = contents.texts.text(values[index]);
+                let next_metric = partition_by_name(contents, rows, &|other| other <= name);
+                candidates.start = candidates.start.max(next_metric);
             }
         }
         Ok(Ok(()))

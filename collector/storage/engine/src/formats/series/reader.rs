@@ -14,6 +14,7 @@ use crate::formats::series::write::ROW_SAMPLES_MAX;
 use crate::formats::series::{PartDeletes, unscaled};
 use crate::limits::PAGE_BYTES_MAX;
 use basics::DiskFile;
+use bytes::Bytes;
 use model::{Bucket, Exemplar, LabelSet, Samples};
 use std::ops::Range;
 use std::sync::Arc;
@@ -48,7 +49,7 @@ enum Elements {
     Decoded(Vec<u64>),
     /// Differences are decoded on demand, because a query for a few series wants few rows of each page.
     Deltas {
-        bytes: Vec<u8>,
+        bytes: Bytes,
         reader: DeltaReader,
     },
 }
@@ -296,7 +297,7 @@ impl RowReader {
         let open = &mut self.pages[list as usize];
         // Rows are mostly read in order.
         let (from_row, from) = if open.at.0 <= row { (open.at.0, open.at.1.start) } else { (open.rows.start, 0) };
-        let start = from + (from_row..row).map(|row| rows.length(row, list)).sum::<usize>();
+        let start = from + rows.total_length(from_row..row, list);
         open.at = (row, start..start + rows.length(row, list));
         if let Elements::Deltas { bytes, reader } = &mut open.elements
             && reader.decode(bytes, open.at.1.clone()).is_err()
@@ -313,7 +314,7 @@ impl RowReader {
         group: u32,
         row: usize,
         list: List,
-        last: OpenPage,
+        mut last: OpenPage,
     ) -> Result<OpenPage, PartError> {
         let path = &self.contents.path;
         let pages = &rows.pages[list as usize];
@@ -325,10 +326,13 @@ impl RowReader {
         }
         let bytes = read_at(&*self.file, path, start, page.bytes.len())?;
         check(path, "page", start, &bytes, page.crc32c)?;
-        let count = page.rows.clone().map(|row| rows.length(row, list)).sum();
+        let count = rows.total_length(page.rows.clone(), list);
         let at = (page.rows.start, 0..0);
         // Series that are measured at one moment have the same times.
         if last.packed == bytes && last.count == count {
+            if let Elements::Deltas { bytes, reader } = &mut last.elements {
+                reader.rewind(bytes).map_err(|_| self.mismatch())?;
+            }
             return Ok(OpenPage { rows: page.rows.clone(), at, ..last });
         }
         let is_possible = count <= ROW_SAMPLES_MAX;
@@ -359,7 +363,8 @@ fn unpacked(bytes: &[u8], count: usize, form: ListForm) -> Option<(Elements, Str
     let numbers = match form {
         ListForm::Deltas | ListForm::AlignedDeltas | ListForm::NarrowDeltas => {
             let reader = DeltaReader::new(rest, count).ok()?;
-            return Some((Elements::Deltas { bytes: rest.to_vec(), reader }, texts));
+            let start = plain.len() - rest.len();
+            return Some((Elements::Deltas { bytes: Bytes::from(plain).slice(start..), reader }, texts));
         }
         ListForm::Split if rest.len() != count.checked_mul(8)? => return None,
         ListForm::Split => {

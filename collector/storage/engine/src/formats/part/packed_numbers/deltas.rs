@@ -75,6 +75,14 @@ impl DeltaReader {
         Ok(DeltaReader { numbers: vec![cursor.last], cursor, count, first: 0, may_skip: true })
     }
 
+    /// Begins another pass, which may skip numbers again. If none were skipped, the decoded ones are kept.
+    pub(crate) fn rewind(&mut self, bytes: &[u8]) -> Result<(), Unfamiliar> {
+        if self.first > 0 {
+            *self = DeltaReader::new(bytes, self.count)?;
+        }
+        Ok(())
+    }
+
     /// Decodes the numbers of a range for [`DeltaReader::get`]. `bytes` are those that it was made from.
     pub(crate) fn decode(&mut self, bytes: &[u8], range: Range<usize>) -> Result<(), Unfamiliar> {
         if range.end > self.count {
@@ -83,16 +91,29 @@ impl DeltaReader {
         if range.start < self.first {
             *self = DeltaReader { may_skip: false, ..DeltaReader::new(bytes, self.count)? };
         }
+        if self.may_skip {
+            self.skip_to(bytes, range.start)?;
+        }
+        let missing = range.end.saturating_sub(self.first + self.numbers.len());
+        if missing > 0 {
+            self.numbers.reserve(missing + self.cursor.miniblock_length);
+        }
         while self.first + self.numbers.len() < range.end {
             let miniblock = self.cursor.next_miniblock(bytes)?;
-            let end = self.first + self.numbers.len() + self.cursor.miniblock_length;
-            if self.may_skip && end <= range.start {
-                self.cursor.skip(miniblock);
-                self.numbers.clear();
-                self.first = end;
-            } else {
-                self.cursor.append(miniblock, &mut self.numbers);
-            }
+            self.cursor.append(miniblock, &mut self.numbers);
+        }
+        Ok(())
+    }
+
+    /// Passes the miniblocks that end at or before a number.
+    fn skip_to(&mut self, bytes: &[u8], index: usize) -> Result<(), Unfamiliar> {
+        let mut end = self.first + self.numbers.len() + self.cursor.miniblock_length;
+        while end <= index {
+            let miniblock = self.cursor.next_miniblock(bytes)?;
+            self.cursor.skip(miniblock);
+            self.numbers.clear();
+            self.first = end;
+            end += self.cursor.miniblock_length;
         }
         Ok(())
     }
@@ -122,7 +143,7 @@ impl Cursor {
     }
 
     /// Takes the next miniblock. The caller then appends it or skips it.
-    #[inline]
+    #[inline(always)]
     fn next_miniblock<'a>(&mut self, bytes: &'a [u8]) -> Result<Miniblock<'a>, Unfamiliar> {
         if self.widths.is_empty() {
             let (least, rest) = read_varint(bytes.get(self.offset..).ok_or(Unfamiliar)?)?;
