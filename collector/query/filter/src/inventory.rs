@@ -10,9 +10,11 @@ use super::compiled::{Condition, Node};
 use super::exists::ExistsTest;
 use super::value_test::{ValueTest, WORK_PER_VALUE, any_passes, stored_passes};
 use crate::guard::{QueryGuard, Stop};
+use crate::limits::{LOCATED_KEY_BYTES_MAX, LOCATED_KEYS_MAX};
 use arrow_buffer::BooleanBuffer;
-use engine::StoredGroup;
+use engine::{KeyLocation, StoredGroup};
 use model::{AttributeScope, Field, Stream, ValueKind};
+use std::collections::BTreeMap;
 
 /// Whether all records of a stream match, or none; `None` if that is unknown.
 type Verdict = Result<Option<bool>, Stop>;
@@ -36,22 +38,55 @@ pub(crate) fn may_match(root: &Node, group: &StoredGroup, guard: &QueryGuard) ->
 }
 
 /// The only records of a row group that have the fields which a match needs. `None` when all records may.
-pub(crate) fn possible_rows(node: &Node, group: &StoredGroup) -> Option<BooleanBuffer> {
-    match node {
-        Node::All | Node::Nothing | Node::Not(_) => None,
-        Node::And(parts) => parts.iter().filter_map(|part| possible_rows(part, group)).reduce(|all, rows| &all & &rows),
-        Node::Or(parts) => {
-            let (first, others) = parts.split_first()?;
-            let mut any = possible_rows(first, group)?;
-            for part in others {
-                any = &any | &possible_rows(part, group)?;
+pub(crate) fn possible_rows(root: &Node, group: &StoredGroup) -> Option<BooleanBuffer> {
+    RowFinder { group, by_attribute: BTreeMap::new() }.possible_rows(root)
+}
+
+/// Finds the records of one row group that have a field.
+struct RowFinder<'a> {
+    group: &'a StoredGroup,
+    /// The attributes that were looked up, each of which took a read.
+    by_attribute: BTreeMap<&'a str, Option<BooleanBuffer>>,
+}
+
+impl<'a> RowFinder<'a> {
+    fn possible_rows(&mut self, node: &'a Node) -> Option<BooleanBuffer> {
+        match node {
+            Node::All | Node::Nothing | Node::Not(_) => None,
+            Node::And(parts) => {
+                parts.iter().filter_map(|part| self.possible_rows(part)).reduce(|all, rows| &all & &rows)
             }
-            Some(any)
+            Node::Or(parts) => {
+                let (first, others) = parts.split_first()?;
+                let mut any = self.possible_rows(first)?;
+                for part in others {
+                    any = &any | &self.possible_rows(part)?;
+                }
+                Some(any)
+            }
+            Node::Condition(condition) => self.rows_with(condition.field()?),
         }
-        Node::Condition(condition) => {
-            let Some(Field::BodyPath(path)) = condition.field() else { return None };
-            group.rows_with_field(path.as_str())
+    }
+
+    fn rows_with(&mut self, field: &'a Field) -> Option<BooleanBuffer> {
+        let group = self.group;
+        if let Field::BodyPath(path) = field {
+            return group.rows_with_field(path.as_str());
         }
+        let (Field::Attribute(key) | Field::Scoped(AttributeScope::Record, key)) = field else { return None };
+        let key: &str = key;
+        if let Some(rows) = self.by_attribute.get(key) {
+            return rows.clone();
+        }
+        let is_within_limits = self.by_attribute.len() < LOCATED_KEYS_MAX && key.len() <= LOCATED_KEY_BYTES_MAX;
+        if !is_within_limits || !matches!(group.key_location(key), KeyLocation::Anywhere) {
+            return None;
+        }
+        let is_inherited =
+            group.may_have_stream(&mut |stream| stream.attribute(key).is_some() || !stream.values_at(key).is_empty());
+        let rows = if is_inherited { None } else { group.rows_with_attribute(key) };
+        self.by_attribute.insert(key, rows.clone());
+        rows
     }
 }
 

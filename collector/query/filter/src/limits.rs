@@ -52,3 +52,8 @@ pub const OPEN_GROUPS_MAX: usize = 16;
 pub(crate) const GROUPS_PER_WORKER: usize = 8;
 /// Most distinct statements of a query that are kept for its explanation.
 pub(crate) const EXPLAINED_STATEMENTS_MAX: usize = 24;
+
+/// Most attributes of a filter whose records are located before a row group is opened. Further ones are tested on all records.
+pub(crate) const LOCATED_KEYS_MAX: usize = 4;
+/// So is an attribute with a longer key.
+pub(crate) const LOCATED_KEY_BYTES_MAX: usize = 256;

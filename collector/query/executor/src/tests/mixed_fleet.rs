@@ -87,7 +87,12 @@ impl Fleet {
             }
         };
         let pod = format!("s{service}-{}", self.chance.number() % 2);
-        let resource = vec![("service.name".into(), text(&format!("s{service}"))), ("pod".into(), text(&pod))];
+        let mut resource = vec![("service.name".into(), text(&format!("s{service}"))), ("pod".into(), text(&pod))];
+        // Records without an attribute inherit it.
+        if service.is_multiple_of(4) {
+            resource.push((format!("s{service}_f0").into(), text("a")));
+            resource.push((format!("s{service}_f1").into(), model::json::build(r#"{"x":2}"#).unwrap()));
+        }
         record.stream = Arc::new(Stream { resource, ..Stream::default() });
         // Neighbouring requests overlap in time, and some records have the same time.
         let seconds = self.records.len() as u64 + self.chance.number() % 20;
@@ -230,6 +235,19 @@ fn check_skipping(parts: usize, count: u64) {
 #[test]
 fn a_query_for_a_service_a_pod_or_a_rare_field_skips_the_other_row_groups() {
     check_skipping(1, 800);
+}
+
+#[test]
+fn a_query_for_a_rare_attribute_tests_only_the_records_that_have_or_inherit_it() {
+    let mut fleet = Fleet::new(1, Syntax::Attributes);
+    fleet.add_parts(1, 800);
+    let dataset = fleet.dataset();
+    let result = search(&dataset.snapshot, &search_request(parse("s3_f2:*")), &unlimited_guard()).unwrap();
+    let with_key = dataset.records.iter().filter(|record| record.attributes.iter().any(|(key, _)| &**key == "s3_f2"));
+    assert_eq!(result.scanned, with_key.count() as u64);
+    for query in ["s3_f2:*", "s4_f0=a", "s4_f1.x=2", "s3_f1.x:* OR s5_f1.x:* OR s6_f1.0:*"] {
+        check_pages(&dataset, query, 60);
+    }
 }
 
 #[test]

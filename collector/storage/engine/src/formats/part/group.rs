@@ -10,7 +10,7 @@ use crate::formats::part::footer::{ChunkEntry, ChunkTable};
 use crate::formats::part::group_facts::GroupFacts;
 use crate::formats::part::index_file::Section;
 use crate::formats::part::inventory::Inventory;
-use crate::formats::part::list_column::ListColumn;
+use crate::formats::part::list_column::{ListColumn, rows_with_text};
 use crate::formats::part::open::{Contents, OpenFile, Ranges};
 use crate::formats::part::records_file::PackedChunk;
 use crate::formats::part::rollup::KeyLocation;
@@ -156,9 +156,34 @@ impl StoredGroup {
 
     /// False when none of its records has this attribute itself, nor a map or list that the key leads into.
     pub fn may_have_attribute(&self, key: &str) -> bool {
+        self.has_typed_values(key)
+            || self.with_inventory(|inventory| inventory.attributes.may_have(key)).unwrap_or(true)
+    }
+
+    /// The only records of the whole row group for which [`StoredGroup::may_have_attribute`] may hold. It reads the keys of the
+    /// attributes without a column, and none of their values.
+    ///
+    /// `None` for a key with a column, and after an error, which reading the attribute will report.
+    pub fn rows_with_attribute(&self, key: &str) -> Option<BooleanBuffer> {
+        if self.has_typed_values(key) {
+            return None;
+        }
+        if !self.may_have_attribute(key) {
+            return Some(BooleanBuffer::new_unset(self.all_records()));
+        }
+        let containers = key.match_indices('.').map(|(dot, _)| &key[..dot]);
+        let keys: Vec<Box<str>> = containers.chain([key]).map(Box::from).collect();
+        let root = self.file_layout().for_batch_column(self.layout.attribute_layout().rest);
+        // A separate handle, or a query would keep the files of all its parts open.
+        let reading = StoredGroup { file: Arc::default(), ..self.clone() };
+        let chunk = reading.read_chunk(self.leaves(root).ok()?.start).ok()?;
+        rows_with_text(&chunk.bytes, chunk.format, self.all_records(), &keys).ok()
+    }
+
+    /// True when a column of this attribute may have values.
+    fn has_typed_values(&self, key: &str) -> bool {
         let mut columns = (self.file_layout().first_typed()..).zip(self.contents.typed.iter());
         columns.any(|(root, typed)| *typed.key == *key && self.value_count(root) != Some(0))
-            || self.with_inventory(|inventory| inventory.attributes.may_have(key)).unwrap_or(true)
     }
 
     /// False when none of its bodies has a field at this path.
