@@ -397,7 +397,8 @@ fn open_signal(
     budget: &MemoryBudget,
     admission: &Ingest,
 ) -> Result<(RecordComponents, StorePlan), CollectorError> {
-    let part_settings = PartSettings::SEALED.fit_into(budget.limit_bytes());
+    let part_settings =
+        PartSettings::SEALED.fit_into(budget.limit_bytes()).fit_into_queries(settings.api.query_memory_bytes);
     let dir = settings.data_dir.join(store_dir(signal));
     let store = RecordStore::open_for(id, signal, disk.clone(), &dir, part_settings).map(|store| {
         store.charging(admission.budget()).with_application_packages(settings.application_packages.clone())

@@ -427,3 +427,18 @@ async fn lokis_patterns_say_that_they_are_cut() {
         assert_eq!(response["warnings"][0].is_string(), is_cut);
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn stored_lines_with_many_fields_can_be_counted_with_little_query_memory() {
+    let api = QuerySettings { query_memory_bytes: 8 * MIB, ..api_settings() };
+    let collector = Harness::open(Setup { api, ..Setup::default() });
+    let padding = "word ".repeat(200);
+    let lines = (0..2_000).map(|number| format!(r#"{{"took":{number},"f{}":1,"text":"{padding}"}}"#, number % 500));
+    send(&collector, lines.map(|line| record(&line)).collect()).await;
+    collector.wait_until_stored().await;
+    collector.seal_head();
+    let query = encoded("| stats count(body.took), max(body.took)");
+    let (_, response) = collector.get(&format!("/api/v1/logs/query?q={query}")).await;
+    assert_eq!(response["cut_short"], Value::Null);
+    assert_eq!(response["rows"], json!([[2_000, 1_999]]));
+}

@@ -79,7 +79,7 @@ pub(crate) async fn run(args: QueryArgs) -> Result<(), Failure> {
     }
     if matches!(&response, QueryResponse::Table(table) if table.summary.approximate) {
         note(
-            "the result is approximate: percentiles and distinct counts are within 1%, and `top` may lack rare values",
+            "the result is approximate: percentiles and distinct counts are within 1% for the records read, and `top` may lack rare values",
         );
     }
     let has_rows = matches!(&response, QueryResponse::Table(table) if !table.rows.is_empty());

@@ -22,7 +22,8 @@ pub(crate) fn cut_short_text(reason: &str, missing: &[MissingCollector]) -> Stri
     });
     let advice = match reason {
         "replaying" => "the collector is still replaying its write-ahead log after a restart; try again in a moment",
-        "deadline" | "memory" => "the query is too broad; narrow the time range or add filters",
+        "deadline" => "the query is too broad; narrow the time range or add filters",
+        "memory" => "the query needs more memory; narrow the time range, add filters, or raise collector.query.memory",
         "missing" => "a collector is unavailable or lagging",
         "unreachable" => "some data could not be fetched from remote storage; try again",
         "revoked" => "the token is no longer authorised for this request",

@@ -176,11 +176,11 @@ fn run(
         let work = result.work;
         drop(result);
         (result, next) = run_once(&input, precision, regroup, guard)?;
-        result.work = result.work.and(work);
+        result.work = result.work.after(work);
     }
     if let Some(precision) = next {
         let (recounted, _) = run_once(&input, precision, regroup, guard)?;
-        let work = result.work.and(recounted.work);
+        let work = recounted.work.after(result.work);
         // If time has run out, the counts of the sketch are better than those of a part of the records. They are too low.
         if recounted.cut_short == result.cut_short {
             result = recounted;

@@ -32,6 +32,13 @@ pub struct Work {
 }
 
 impl Work {
+    /// Adds the bytes that an earlier scan of the same sources has read. The sources count once.
+    #[must_use]
+    pub(crate) fn after(self, earlier: Work) -> Work {
+        let Work { index_bytes_read, record_bytes_read, .. } = self.and(earlier);
+        Work { index_bytes_read, record_bytes_read, ..self }
+    }
+
     /// Adds the work of another scan.
     #[must_use]
     pub fn and(self, other: Work) -> Work {

@@ -29,6 +29,10 @@ pub const KEPT_BYTES: u64 = 128 * MIB;
 pub(crate) const KEPT_SHARE_OF_BUDGET: u64 = 16;
 /// The text of a row group takes at most this fraction of the memory budget.
 pub(crate) const GROUP_SHARE_OF_BUDGET: u64 = 64;
+/// It also takes at most this fraction of the memory for queries, which an operator can set apart from the budget.
+pub(crate) const GROUP_SHARE_OF_QUERY_MEMORY: u64 = 16;
+/// Little memory for queries lowers the text of a row group no further than this. Its footer would outweigh it.
+pub(crate) const QUERIED_GROUP_TEXT_BYTES_MIN: u64 = MIB / 2;
 /// The shapes of a sealed part take at most this fraction of the memory budget. Further messages are stored without a shape.
 pub(crate) const SHAPES_SHARE_OF_BUDGET: u64 = 64;
 /// Most memory of the summarizer of one piece. A piece that needs more has no summary.

@@ -34,7 +34,7 @@ pub(crate) fn search(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
     if let QueryResponse::Table(table) = &response {
         report.has_more = table.summary.has_more;
         if table.summary.approximate {
-            report.leave_out("The result is approximate: quantiles and distinct counts are within 1%, and `top` may lack rare values.");
+            report.leave_out("The result is approximate: quantiles and distinct counts are within 1% for the records read, and `top` may lack rare values.");
         }
         let rows: Value = table.rows.iter().map(|row| cells(&mut report, row)).collect();
         // A field that no record has gives no group, or a single one without a value.

@@ -24,9 +24,10 @@ use crate::formats::part::words::{GroupWords, LetteredShapes, UNSHAPED, WordRead
 use crate::formats::part::{INDEX_FILE, RECORDS_FILE};
 use crate::formats::shred::{BodyKey, ReferencedColumns, ShreddedColumns, shred};
 use crate::limits::{
-    ATTRIBUTE_COLUMNS_MAX, BODY_SLOT_BYTES_PER_TEXT_BYTE, GROUP_RECORDS, GROUP_SHARE_OF_BUDGET, GROUP_TEXT_BYTES,
-    KEPT_BYTES, KEPT_SHARE_OF_BUDGET, PART_RECORDS_PER_VALUE_MAX, SAMPLED_LINES, SHAPES_SHARE_OF_BUDGET,
-    SHREDDED_TEXT_COPIES, STRIPE_GROUPS_MAX, SUMMARY_BYTES, SUMMARY_SHARE_OF_BUDGET,
+    ATTRIBUTE_COLUMNS_MAX, BODY_SLOT_BYTES_PER_TEXT_BYTE, GROUP_RECORDS, GROUP_SHARE_OF_BUDGET,
+    GROUP_SHARE_OF_QUERY_MEMORY, GROUP_TEXT_BYTES, KEPT_BYTES, KEPT_SHARE_OF_BUDGET, PART_RECORDS_PER_VALUE_MAX,
+    QUERIED_GROUP_TEXT_BYTES_MIN, SAMPLED_LINES, SHAPES_SHARE_OF_BUDGET, SHREDDED_TEXT_COPIES, STRIPE_GROUPS_MAX,
+    SUMMARY_BYTES, SUMMARY_SHARE_OF_BUDGET,
 };
 use arrow_array::cast::AsArray;
 use arrow_array::types::TimestampNanosecondType;
@@ -84,6 +85,13 @@ impl PartSettings {
             summary_bytes: self.summary_bytes.min(budget_bytes / SUMMARY_SHARE_OF_BUDGET),
             ..self
         }
+    }
+
+    /// Lowers the size of row groups, so that a query with this much memory can open one.
+    #[must_use]
+    pub fn fit_into_queries(self, query_memory_bytes: u64) -> PartSettings {
+        let text_bytes_max = (query_memory_bytes / GROUP_SHARE_OF_QUERY_MEMORY).max(QUERIED_GROUP_TEXT_BYTES_MIN);
+        PartSettings { group_text_bytes: self.group_text_bytes.min(text_bytes_max), ..self }
     }
 
     /// The settings for a part with this many columns for the fields of bodies. A reader holds their text several
