@@ -3,8 +3,8 @@
 //! Always true: a request is sent with the bytes that it has in the file. It is parsed only to find its signal and to count its records.
 
 use super::read::{Batcher, Request, decoded};
-use serde_json::Value;
 use serde_json::value::RawValue;
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, BufReader, Read};
 use std::path::Path;
@@ -58,22 +58,36 @@ pub(super) fn read(path: &Path, out: &mut Batcher) -> io::Result<()> {
             break;
         }
         let written = written?;
-        let request: Value = serde_json::from_str(written.get())?;
-        let Some(signal) = SIGNALS.iter().find(|signal| request.get(signal.keys[0]).is_some()) else {
+        let request = members(&written);
+        let Some(signal) = SIGNALS.iter().find(|signal| request.contains_key(signal.keys[0])) else {
             return Err(io::Error::other(format!("its JSON value number {} is no OTLP request", index + 1)));
         };
-        let records = count_records(&request, signal.keys);
+        let records = count_records(request[signal.keys[0]], &signal.keys[1..]);
         out.hand_over_request(Request::compressed(written.get().as_bytes(), records, Some(signal)));
     }
     Ok(())
 }
 
-fn count_records(value: &Value, keys: &[&str]) -> usize {
-    match (value, keys) {
-        (Value::Array(items), _) => items.iter().map(|item| count_records(item, keys)).sum(),
-        (Value::Object(_), []) => 1,
-        (Value::Object(members), ["*", rest @ ..]) => members.values().map(|member| count_records(member, rest)).sum(),
-        (Value::Object(members), [key, rest @ ..]) => members.get(*key).map_or(0, |member| count_records(member, rest)),
-        _ => 0,
+/// Parses only the levels above the records, so their own depth does not matter.
+fn count_records(value: &RawValue, keys: &[&str]) -> usize {
+    match serde_json::from_str::<Vec<&RawValue>>(value.get()) {
+        Ok(items) => items.into_iter().map(|item| count_in_object(item, keys)).sum(),
+        Err(_) => count_in_object(value, keys),
     }
 }
+
+fn count_in_object(value: &RawValue, keys: &[&str]) -> usize {
+    match keys {
+        [] => usize::from(value.get().starts_with('{')),
+        ["*", rest @ ..] => members(value).values().map(|member| count_records(member, rest)).sum(),
+        [key, rest @ ..] => members(value).get(*key).map_or(0, |member| count_records(member, rest)),
+    }
+}
+
+/// The unparsed members of an object. Other values have none.
+fn members(value: &RawValue) -> BTreeMap<String, &RawValue> {
+    serde_json::from_str(value.get()).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests;
