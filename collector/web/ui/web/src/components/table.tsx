@@ -26,7 +26,7 @@ const text = texts({
     rows: (count: string) => plural(count, 'row'),
     moreRows: 'There are more rows; narrow the query or add a limit.',
     approximate:
-      'Approximate: percentiles and distinct counts are within 1%, and top may lack rare values. Choose a shorter range for exact figures.',
+      'Approximate: percentiles and distinct counts are within 1% for the records read, and top may lack rare values. Choose a shorter range for exact figures.',
     logs: (count: string) => plural(count, 'record'),
     spans: (count: string) => plural(count, 'span'),
     exports: 'Export as CSV',
@@ -39,7 +39,7 @@ const text = texts({
     rows: (count: string) => `${count}행`,
     moreRows: '행이 더 있습니다. 쿼리 조건을 좁히거나 limit을 추가하세요.',
     approximate:
-      '근삿값입니다. 백분위수와 고유값 수의 오차는 1% 이내이며, top에는 드문 값이 빠질 수 있습니다. 정확한 값을 보려면 구간을 줄이세요.',
+      '근삿값입니다. 백분위수와 고유값 수의 오차는 읽은 레코드 기준으로 1% 이내이며, top에는 드문 값이 빠질 수 있습니다. 정확한 값을 보려면 구간을 줄이세요.',
     logs: (count: string) => `레코드 ${count}건`,
     spans: (count: string) => `스팬 ${count}개`,
     exports: 'CSV로 내보내기',

@@ -14,6 +14,8 @@ const BUCKETS = 120;
 const LANES_MAX = 6;
 /** Most changes that are quoted as evidence. */
 const CHANGES_MAX = 3;
+/** A day with fewer calls than this is too quiet to be compared, as a weekend may be. */
+const COMPARED_CALLS_MIN = 100;
 /** How far back an earlier occurrence is looked for. */
 export const BEFORE_DAYS = 7;
 
@@ -117,6 +119,22 @@ const EXPLAINING: Partial<Record<Fault['kind'], Change['kind'][]>> = {
   missing: ['vanished_call', 'new_call'],
 };
 
+/** Summarises the last day of a time, or its last week if that day has few calls. Reading a month would add nothing. */
+export async function recentSide<S extends { steps: Pick<Schemas['SideStep'], 'role' | 'all'>[] }>(
+  time: Findings['range'],
+  side: (time: Findings['range']) => Promise<S>,
+): Promise<S> {
+  const day = lastDays(time, 1);
+  const summary = await side(day);
+  const isEnough = summary.steps.some(({ role, all }) => role === 'call' && all[0] >= COMPARED_CALLS_MIN);
+  return isEnough || day === time ? summary : side(lastDays(time, 7));
+}
+
+function lastDays(time: Findings['range'], days: number): Findings['range'] {
+  const start = Date.parse(time.end) - days * 24 * 60 * MINUTE;
+  return start > Date.parse(time.start) ? { ...time, start: new Date(start).toISOString() } : time;
+}
+
 /** How the calls in a fault's requests have changed since its baseline. */
 export async function changesOf(fault: Fault, signal: AbortSignal): Promise<Change[]> {
   const { counted, baseline, caller, calls, only, operations } = fault;
@@ -134,7 +152,7 @@ export async function changesOf(fault: Fault, signal: AbortSignal): Promise<Chan
     const { figures } = await get('/api/v1/diff/side', params, signal);
     return { ...figures, steps: figures.steps.filter(isOwn) };
   };
-  const sides = { new: await side(counted), old: await side(baseline) };
+  const sides = { new: await recentSide(counted, side), old: await recentSide(baseline, side) };
   const { changes } = (await (await post('/api/v1/diff', sides, signal)).json()) as Schemas['Diff'];
   return changes
     .filter(({ kind, effect, peer }) => peer !== null && kinds.includes(kind) && ['worse', 'neutral'].includes(effect))

@@ -44,9 +44,9 @@ interface Frame<T> {
 }
 
 /** All metrics of the range, or those with a series that `selector` matches, with their descriptions. */
-export async function metrics({ start }: Range, selector: string, signal: AbortSignal): Promise<Metric[]> {
+export async function metrics({ start, end }: Range, selector: string, signal: AbortSignal): Promise<Metric[]> {
   const [names, metadata] = (await Promise.all([
-    getJson('/api/v1/label/__name__/values', { start: start / 1000, 'match[]': selector }, signal),
+    getJson('/api/v1/label/__name__/values', { start: start / 1000, end: end / 1000, 'match[]': selector }, signal),
     getJson('/api/v1/metadata', {}, signal),
   ])) as [Frame<string[]>, Frame<Record<string, { type: string; help: string }[]>>];
   return group(names.data, metadata.data);
