@@ -38,6 +38,8 @@ async function visit(page, url) {
     if (pathname.startsWith('/api/'))
       requests.push({ target: pathname + search, body: request.postData(), took_ms: busyAt - begun, problem });
   };
+  const crashed = (error) => requests.push({ target: url, body: null, took_ms: 0, problem: String(error) });
+  page.on('pageerror', crashed);
   page.on('request', watch);
   await page.goto(url, { timeout: TIMEOUT_MS });
   const deadline = Date.now() + TIMEOUT_MS;
@@ -48,6 +50,7 @@ async function visit(page, url) {
     await page.evaluate(() => new Promise((resolve) => requestIdleCallback(resolve, { timeout: 5000 })));
   } while (inFlight > 0 || Date.now() - busyAt < QUIET_MS);
   page.off('request', watch);
+  page.off('pageerror', crashed);
   await page.goto('about:blank');
   return requests;
 }

@@ -5,7 +5,11 @@
 //!
 //! Start at [`MixedFleet::new`].
 
-use crate::fleet::protobuf::{put_fixed64, put_message, put_nested, put_text, put_text_attribute};
+mod encoding;
+
+pub(crate) use encoding::FieldEncoding;
+
+use crate::fleet::protobuf::{put_fixed64, put_message, put_nested, put_text_attribute};
 use crate::fleet::random::Random;
 use crate::lines::sent::REQUEST_RECORDS;
 use basics::Timestamp;
@@ -32,6 +36,7 @@ const DAY_NANOS: i64 = 86_400_000_000_000;
 
 /// The services, the busiest first.
 pub(crate) struct MixedFleet {
+    pub(crate) encoding: FieldEncoding,
     shape: FleetShape,
     services: Vec<Service>,
 }
@@ -121,7 +126,7 @@ impl MixedFleet {
             let objects = &["context", "data"][..random.pick(shape.depth_max + 1)];
             services.push(Service { name, cumulative_weight, objects, events });
         }
-        MixedFleet { shape, services }
+        MixedFleet { encoding: FieldEncoding::Json, shape, services }
     }
 
     pub(crate) fn describe(&self) -> String {
@@ -137,6 +142,7 @@ impl MixedFleet {
         let busy = &self.services[0];
         let quiet = &self.services[self.services.len() - 1];
         vec![
+            ("body.", self.encoding.query_prefix().to_owned()),
             ("BUSY_SERVICE", busy.name.clone()),
             ("BUSY_NUMBER", busy.path(0)),
             ("BUSY_WORD", busy.path(1)),
@@ -186,7 +192,7 @@ impl MixedFleet {
                 **documents += &format!("{{\"service\":\"{name}\",\"pod\":\"{}\",{}\n", self.pod_name(pod), &line[1..]);
             }
             put_nested(by_pod.entry(pod).or_default(), 2, |record| {
-                put_nested(record, 5, |body| put_text(body, 1, &line));
+                self.encoding.put_line(record, &line);
                 put_fixed64(record, 11, time.0.unsigned_abs());
             });
         }

@@ -23,7 +23,7 @@ use crate::process::{process_peak_memory_kib, sync_count, with_cpu_ms};
 use crate::report::{Report, scratch_dir};
 use crate::stats::{median, millis};
 use basics::Timestamp;
-use loading::{Collector, LoadStats, load_peer, remembered};
+use loading::{Collector, LoadStats, UNSEALED_MINUTES, load_peer, remembered};
 use model::{Signal, TimeRange};
 use pages::{Browser, Page, Visit, pages};
 use serde_json::Value;
@@ -37,6 +37,10 @@ use testkit::http_client::percent_encoded;
 const HOUR_NANOS: i64 = 3_600_000_000_000;
 /// Each round's hour ends this much later, as that of an open page does, so that it cannot share the previous result.
 const ROUND_STEP: Duration = Duration::from_secs(15);
+/// The records that a restart replays end at least this long after the month.
+const UNSEALED_DISTANCE: Duration = Duration::from_secs(180);
+/// A collector loads indexes after it is ready, which would slow down the start of the other one.
+const RESTART_PAUSE: Duration = Duration::from_secs(2);
 /// A request of a page that takes this long is named on standard error.
 const SLOW_REQUEST_MS: u64 = 1_000;
 /// The index of the collector with all days. The other one has a tenth of them.
@@ -65,7 +69,6 @@ pub fn run(settings: &MonthSettings) -> io::Result<()> {
     let telemetry = Telemetry::new(traffic, Timestamp(end));
     let mut report = Report::begin("month", dir);
     report.line(&format!("seed {}, {} days: {}", traffic.seed, traffic.days, telemetry.fleet.describe()));
-    // An idle collector seals its head after ten minutes, so the long load comes first.
     let whole = Collector::load(&telemetry, telemetry.minutes(), &dir.join("whole"))?;
     let tenth = Collector::load(&telemetry, telemetry.minutes() / 10, &dir.join("tenth"))?;
     let collectors = [tenth, whole];
@@ -98,6 +101,9 @@ impl MonthRun {
                 bytes / count as f64
             ));
         }
+        if !whole.is_newly_loaded {
+            self.report.line("An earlier run loaded the data, and measured the next table.");
+        }
         let loads = self.collectors.each_ref().map(|collector| &collector.load);
         let cpu = loads.map(|load| load.cpu_seconds * 1e6 / (load.logs + load.spans) as f64);
         let peak = loads.map(|load| load.peak_mib);
@@ -112,11 +118,26 @@ impl MonthRun {
     }
 
     fn measure_restarts(&mut self) -> io::Result<()> {
+        // These minutes must lie after the month, whose counts are checked. Another seed gives them other trace ids.
+        let end = now().max(self.telemetry.end.saturating_add(UNSEALED_DISTANCE));
+        let mut fresh = Telemetry::new(self.telemetry.traffic, end);
+        fresh.traffic.seed = end.0.cast_unsigned();
+        for collector in &self.collectors {
+            collector.fill_heads(&fresh, &self.telemetry)?;
+        }
         let mut times_ms = [Vec::new(), Vec::new()];
         for _ in 0..self.rounds {
             for (collector, times_ms) in self.collectors.iter_mut().zip(&mut times_ms) {
                 times_ms.push(millis(collector.restart()?));
+                std::thread::sleep(RESTART_PAUSE);
             }
+        }
+        for collector in &self.collectors {
+            let target = query_target("logs", "| stats count()", fresh.last(UNSEALED_MINUTES));
+            let (_, result) = QueryClient::connect(collector.process.web)?.ask("the replayed records", &target)?;
+            let sent = fresh.traffic.logs * u64::from(UNSEALED_MINUTES);
+            // A run on the same directory a moment ago may have sent more.
+            same("all unsealed records were replayed", &(result["rows"][0][0].as_u64() >= Some(sent)), &true)?;
         }
         self.begin_table(["After `kill -9`", "A tenth", "The whole", "Growth"]);
         let growth = self.add_ratio("Time until ready, ms", times_ms.map(|times| median(&times)));
@@ -194,8 +215,8 @@ impl MonthRun {
             for _ in 0..=self.rounds {
                 let theirs = panel.query(peer.id(), peer.address, range)?;
                 let ours = panel.query(process.id(), process.web, range)?;
-                if !ours.agrees_with(&theirs) {
-                    self.failures.push(format!("{}: {ours:?} differs from {theirs:?}", panel.name));
+                if let Some(difference) = ours.difference_from(&theirs) {
+                    self.failures.push(format!("{}: {difference}", panel.name));
                 }
                 times_ms[0].push(theirs.cpu_ms);
                 times_ms[1].push(ours.cpu_ms);
@@ -210,6 +231,9 @@ impl MonthRun {
     /// Notes the requests that failed. True when there are none.
     fn check_visit(&mut self, page: &Page, visit: &Visit) -> bool {
         let failures_before = self.failures.len();
+        if !visit.requests.iter().any(|request| request.target.contains(page.endpoint)) {
+            self.failures.push(format!("{}: it never requested {}", page.name, page.endpoint));
+        }
         for request in &visit.requests {
             let description = format!("{}: {} {}", page.name, request.target, request.body.as_deref().unwrap_or(""));
             if request.took_ms >= SLOW_REQUEST_MS {

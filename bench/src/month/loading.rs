@@ -21,8 +21,8 @@ use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 
 /// Loading takes an hour, and the data may be measured again later. Nothing must expire meanwhile.
 const SPARE_DAYS: u32 = 10;
-/// This many last minutes arrive after all others are in parts, so that both collectors have as much to replay.
-const UNSEALED_MINUTES: u32 = 2;
+/// A restart replays this many minutes of logs and spans, and an hour of samples.
+pub(super) const UNSEALED_MINUTES: u32 = 2;
 const SENDERS: usize = 2;
 
 /// A running collector with the last minutes of the telemetry.
@@ -30,6 +30,7 @@ pub(super) struct Collector {
     pub(super) process: OutriggerProcess,
     plan: ProcessPlan,
     pub(super) load: LoadStats,
+    pub(super) is_newly_loaded: bool,
 }
 
 /// What loading took, including seals and merges.
@@ -52,8 +53,18 @@ impl Collector {
         let sections = ["logs", "traces", "metrics"].map(|signal| format!("  {signal}: {{ retention: {days}d }}\n"));
         let plan = ProcessPlan { collector_yaml: sections.concat(), ..ProcessPlan::in_dir(dir) };
         let process = start(&plan)?;
+        let is_newly_loaded = !marker.is_file();
         let load = remembered(&marker, || send_all(&process, &plan, telemetry, minutes))?;
-        Ok(Collector { process, plan, load })
+        Ok(Collector { process, plan, load, is_newly_loaded })
+    }
+
+    /// Leaves exactly the last minutes of `telemetry` unsealed, so that both collectors have as much to replay.
+    /// The last hour of the samples of `month` is sent again, which changes no result.
+    pub(super) fn fill_heads(&self, telemetry: &Telemetry, month: &Telemetry) -> io::Result<()> {
+        seal_heads(&self.process, &self.plan)?;
+        wait_idle(self.process.id(), &self.plan.data_dir.join("logs"))?;
+        send_samples(self.process.web, month, 59)?;
+        send_minutes(&self.process, telemetry, 0..UNSEALED_MINUTES).map(drop)
     }
 
     /// Kills the process, starts it again, and returns the time until all of its records can be searched.
@@ -131,23 +142,26 @@ fn send_all(
     telemetry: &Telemetry,
     minutes: u32,
 ) -> io::Result<LoadStats> {
-    let (early_spans, early_samples) = send_minutes(process, telemetry, UNSEALED_MINUTES..minutes)?;
+    let (spans, samples) = send_minutes(process, telemetry, 0..minutes)?;
+    seal_heads(process, plan)?;
+    let idle_mib = idle_mib(process, plan)?;
+    Ok(LoadStats {
+        logs: telemetry.traffic.logs * u64::from(minutes),
+        spans,
+        samples,
+        cpu_seconds: process_cpu(process.id())?.as_secs_f64(),
+        peak_mib: mib(process_peak_memory_kib(process.id())?),
+        idle_mib,
+    })
+}
+
+fn seal_heads(process: &OutriggerProcess, plan: &ProcessPlan) -> io::Result<()> {
     // A backup seals all heads. Its links would keep the inputs of later merges on the disk.
     let backup = HttpConnection::connect(process.web, TIMEOUT)?.request("POST", "/api/v1/backup", &[], &[])?;
     if backup.status != 200 {
         return Err(io::Error::other(format!("the collector could not seal its heads: {}", backup.text())));
     }
-    fs::remove_dir_all(plan.data_dir.join("backups"))?;
-    let idle_mib = idle_mib(process, plan)?;
-    let (late_spans, late_samples) = send_minutes(process, telemetry, 0..UNSEALED_MINUTES)?;
-    Ok(LoadStats {
-        logs: telemetry.traffic.logs * u64::from(minutes),
-        spans: early_spans + late_spans,
-        samples: early_samples + late_samples,
-        cpu_seconds: process_cpu(process.id())?.as_secs_f64(),
-        peak_mib: mib(process_peak_memory_kib(process.id())?),
-        idle_mib,
-    })
+    fs::remove_dir_all(plan.data_dir.join("backups"))
 }
 
 /// Sends minutes, the oldest first, and waits until they are stored. Returns the numbers of spans and of samples.

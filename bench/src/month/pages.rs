@@ -16,6 +16,8 @@ use testkit::outrigger_process::OutriggerProcess;
 /// A view of the web UI.
 pub(super) struct Page {
     pub(super) name: &'static str,
+    /// Part of a request that it makes only if it has started properly.
+    pub(super) endpoint: &'static str,
     /// Its path and parameters, without the range.
     target: String,
 }
@@ -46,25 +48,25 @@ pub(super) fn pages(telemetry: &Telemetry) -> Vec<Page> {
     let failing = fleet.service_name(telemetry.traces.failing_service());
     let rate = percent_encoded("sum by (job) (rate(http_requests_total[1h]))");
     let pages = [
-        ("Services", "services?".to_owned()),
-        ("Service", format!("service/{busy}?")),
-        ("Incident", format!("incident/{failing}?")),
-        ("Logs", "logs?".to_owned()),
-        ("Logs, errors of a quiet service", format!("logs?q=service:{quiet}+level:error")),
-        ("Logs, one request id", format!("logs?q={KNOWN_REQUEST_ID:016x}")),
-        ("Traces", "traces?".to_owned()),
-        ("Traces, slowest of a quiet service", format!("traces?q=service:{quiet}&order=slowest")),
-        ("Trace", format!("trace/{}?", telemetry.recent_trace_id())),
-        ("Comparison of spans", "compare-traces?selected=status:error".to_owned()),
-        ("Comparison of logs", "compare-logs?selected=level:error".to_owned()),
-        ("Exceptions", "exceptions?".to_owned()),
-        ("Statements", "statements?".to_owned()),
-        ("Metrics", "metrics?".to_owned()),
-        ("Metrics, one query", format!("metrics?q={rate}")),
-        ("Alerts", "alerts?".to_owned()),
-        ("Ingestion", "ingest?".to_owned()),
+        ("Services", "/services", "services?".to_owned()),
+        ("Service", "/spans/", format!("service/{busy}?")),
+        ("Incident", "/diff/side", format!("incident/{failing}?")),
+        ("Logs", "/logs/", "logs?".to_owned()),
+        ("Logs, errors of a quiet service", "/logs/", format!("logs?q=service:{quiet}+level:error")),
+        ("Logs, one request id", "/logs/", format!("logs?q={KNOWN_REQUEST_ID:016x}")),
+        ("Traces", "/traces/search", "traces?".to_owned()),
+        ("Traces, slowest of a quiet service", "/traces/search", format!("traces?q=service:{quiet}&order=slowest")),
+        ("Trace", "/traces/", format!("trace/{}?", telemetry.recent_trace_id())),
+        ("Comparison of spans", "/spans/compare", "compare-traces?selected=status:error".to_owned()),
+        ("Comparison of logs", "/logs/compare", "compare-logs?selected=level:error".to_owned()),
+        ("Exceptions", "/exceptions", "exceptions?".to_owned()),
+        ("Statements", "/statements", "statements?".to_owned()),
+        ("Metrics", "/label/__name__", "metrics?".to_owned()),
+        ("Metrics, one query", "/query_range", format!("metrics?q={rate}")),
+        ("Alerts", "/alerts", "alerts?".to_owned()),
+        ("Ingestion", "/ingest", "ingest?".to_owned()),
     ];
-    pages.into_iter().map(|(name, target)| Page { name, target }).collect()
+    pages.into_iter().map(|(name, endpoint, target)| Page { name, endpoint, target }).collect()
 }
 
 impl Browser {

@@ -6,12 +6,15 @@ use super::telemetry::Telemetry;
 use crate::day::QueryClient;
 use crate::process::with_cpu_ms;
 use model::TimeRange;
+use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use testkit::http_client::percent_encoded;
 
 /// VictoriaMetrics computes `rate` without extrapolation, and from the sample before the window.
 const TOLERANCE: f64 = 0.05;
+/// It may also have one more point at each end of a series.
+const EDGE_POINTS: usize = 2;
 
 pub(super) struct Panel {
     pub(super) name: &'static str,
@@ -19,10 +22,9 @@ pub(super) struct Panel {
 }
 
 /// A summary of a response.
-#[derive(Debug)]
 pub(super) struct PanelResult {
-    series: usize,
-    mean: f64,
+    /// The values of each series, by its labels without the metric's name, which only VictoriaMetrics keeps.
+    series: BTreeMap<String, Vec<f64>>,
     pub(super) cpu_ms: f64,
 }
 
@@ -47,16 +49,31 @@ impl Panel {
         let target = format!("/api/v1/query_range?query={query}&start={start}&end={end}&step=3600&nocache=1");
         let ((_, response), cpu_ms) =
             with_cpu_ms(process_id, || QueryClient::connect(address)?.ask(self.name, &target))?;
-        let series = response["data"]["result"].as_array().map(Vec::as_slice).unwrap_or_default();
-        let points = series.iter().filter_map(|series| series["values"].as_array()).flatten();
-        let values: Vec<f64> = points.filter_map(|point| point[1].as_str()?.parse().ok()).collect();
-        Ok(PanelResult { series: series.len(), mean: values.iter().sum::<f64>() / values.len() as f64, cpu_ms })
+        let mut series = BTreeMap::new();
+        for found in response["data"]["result"].as_array().into_iter().flatten() {
+            let labels = found["metric"].as_object().into_iter().flatten().filter(|(name, _)| *name != "__name__");
+            let points = found["values"].as_array().into_iter().flatten();
+            let values = points.filter_map(|point| point[1].as_str()?.parse().ok());
+            series.insert(format!("{:?}", BTreeMap::from_iter(labels)), values.collect());
+        }
+        Ok(PanelResult { series, cpu_ms })
     }
 }
 
 impl PanelResult {
-    /// False also when both are empty.
-    pub(super) fn agrees_with(&self, other: &PanelResult) -> bool {
-        self.series == other.series && (self.mean / other.mean - 1.0).abs() <= TOLERANCE
+    /// Describes the first difference. Two empty results also count as one.
+    pub(super) fn difference_from(&self, other: &PanelResult) -> Option<String> {
+        if self.series.is_empty() || !self.series.keys().eq(other.series.keys()) {
+            return Some(format!("{} series do not match {}", self.series.len(), other.series.len()));
+        }
+        for ((labels, values), others) in self.series.iter().zip(other.series.values()) {
+            let counts = [values.len(), others.len()];
+            let means = [values, others].map(|values| values.iter().sum::<f64>() / values.len() as f64);
+            let is_close = (means[0] / means[1] - 1.0).abs() <= TOLERANCE;
+            if counts[0].abs_diff(counts[1]) > EDGE_POINTS || !is_close {
+                return Some(format!("{labels} has {counts:?} points with the means {means:?}"));
+            }
+        }
+        None
     }
 }

@@ -88,7 +88,8 @@ impl Input {
 
     fn from_mixed_fleet(settings: &VersusSettings, records: u64, report: &mut Report) -> io::Result<Input> {
         let mut random = Random::new(settings.seed);
-        let fleet = MixedFleet::new(settings.seed, &mut random);
+        let mut fleet = MixedFleet::new(settings.seed, &mut random);
+        fleet.encoding = settings.fields;
         report.line(&fleet.describe());
         let days = settings.days;
         let end = yesterday();

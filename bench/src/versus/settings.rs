@@ -1,5 +1,6 @@
 //! The command line of `bench versus`.
 
+use crate::mixed_fleet::FieldEncoding;
 use clap::builder::RangedU64ValueParser;
 use clap::{Parser, ValueEnum, value_parser};
 use std::path::PathBuf;
@@ -62,6 +63,9 @@ pub struct VersusSettings {
     /// Draws the services, fields, nesting, types and skew of the mixed fleet. Seed 0 has 40 services and 960 fields.
     #[arg(long, default_value_t = 0)]
     pub seed: u64,
+    /// Where the records of the mixed fleet have their fields.
+    #[arg(long, default_value = "json")]
+    pub(super) fields: FieldEncoding,
     /// The days that the lines of the mixed fleet cover.
     #[arg(long, default_value_t = 29, value_parser = value_parser!(u32).range(1..=365))]
     pub days: u32,
