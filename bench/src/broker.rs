@@ -5,6 +5,7 @@
 //! - `publish_ratio`, `consume_ratio`: messages a second in batches, through the queue-bridge over directly;
 //! - `cycle_ratio`: the same for both steps together;
 //! - `single_extra_ms`: how much longer the median single publish takes through the queue-bridge;
+//! - `three_keys_ratio`: the queue-bridge's CPU time for consuming messages with three ordering keys, over that without keys;
 //! - `memory_ratio`: the queue-bridge's resident memory with 1,000,000 waiting messages, over that with 1,000.
 //!
 //! Start at [`run`].
@@ -14,7 +15,7 @@ mod bridge;
 mod kafka;
 mod rabbitmq;
 
-use crate::process::{process_cpu, process_memory_kib};
+use crate::process::{process_cpu, process_memory_kib, with_cpu_ms};
 use crate::report::{Report, scratch_dir};
 use crate::stats::{median, millis, p50};
 use bridge::Bridge;
@@ -70,7 +71,7 @@ pub fn run(only: Option<&str>) -> io::Result<()> {
     report.end(&Vec::from_iter(stats.iter().map(|(name, value)| (name.as_str(), value.clone()))), 0)
 }
 
-type Stats = [(&'static str, f64); 5];
+type Stats = [(&'static str, f64); 6];
 
 fn on_rabbitmq(dir: &Path, report: &mut Report) -> io::Result<Stats> {
     let broker = RabbitMq::start(dir)?;
@@ -126,6 +127,9 @@ fn compare(
         ));
         rounds.push((theirs, ours));
     }
+    let unordered_cpu = median(&Vec::from_iter(rounds.iter().map(|(_, ours)| millis(ours.consume.bridge_cpu))));
+    let three_keys_ratio = cpu_ms_with_keys(bridge, count)? / unordered_cpu;
+    report.line(&format!("three ordering keys take {three_keys_ratio:.2} times the CPU time"));
     // A new process, which has no memory left over from the rounds.
     drop(first);
     let memory_ratio = memory_ratio(&start_bridge()?, report)?;
@@ -138,6 +142,7 @@ fn compare(
         ("consume_ratio", ratio(|round| round.consume.time)),
         ("cycle_ratio", ratio(|round| round.publish.time + round.consume.time)),
         ("single_extra_ms", median(&Vec::from_iter(extra_ms))),
+        ("three_keys_ratio", three_keys_ratio),
         ("memory_ratio", memory_ratio),
     ])
 }
@@ -171,6 +176,13 @@ impl Round {
         side.consume(SINGLE_PUBLISHES)?;
         Ok(Round { publish, consume, single })
     }
+}
+
+fn cpu_ms_with_keys(bridge: &Bridge, count: usize) -> io::Result<f64> {
+    bridge.allow_runs()?;
+    bridge.publish_with_keys(count)?;
+    let ((), cpu_ms) = with_cpu_ms(bridge.process_id(), || bridge.consume(count))?;
+    Ok(cpu_ms)
 }
 
 fn memory_ratio(bridge: &Bridge, report: &mut Report) -> io::Result<f64> {

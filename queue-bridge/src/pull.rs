@@ -9,13 +9,14 @@ use crate::limits::{PULL_BYTES_MAX, PULL_MESSAGES, WAIT_MAX};
 use crate::message_json::{MessageBody, MessageFields};
 use crate::operations::{Routes, WRITE_ERRORS, on_subscription};
 use crate::responses;
+use crate::settle::{ResultBody, SettlePlan, Settlement};
 use crate::target::Target;
 use axum::extract::{Request, State};
 use axum::response::Response;
 use basics::{ErrorClass, ignore_error};
 use http::Method;
 use queue_backend::Pull;
-use queue_engine::{Action, Delivery, PullRequest};
+use queue_engine::{Action, BatchReceipt, Delivery, PullRequest};
 use schemars::JsonSchema;
 use serde::ser::SerializeSeq;
 use serde::{Deserialize, Serialize, Serializer};
@@ -38,6 +39,8 @@ struct PullBody {
     /// How long the messages are leased; the subscription's `lease_ms` when absent.
     lease_ms: Option<u64>,
     format: Format,
+    /// Settlements of earlier messages, as for `/settle`. They take effect before the pull, which saves a request.
+    settle: Vec<Settlement>,
 }
 
 /// The format of the messages in the response.
@@ -55,6 +58,12 @@ enum Format {
 #[expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
 pub struct Deliveries<L = Vec<DeliveryBody>> {
     pub messages: L,
+    /// One receipt for all of the messages; absent if there are none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub batch_receipt: Option<String>,
+    /// The results of `settle` other than `done`; absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unsettled: Vec<ResultBody>,
 }
 
 /// Deliveries, shown one by one as they are written.
@@ -116,8 +125,17 @@ async fn pull(State(state): State<ApiState>, target: Target, mut request: Reques
     // The replica that has forwarded a pull says who made it.
     let consumer = request.extensions_mut().remove::<ConsumerId>();
     let consumer = consumer.or_else(|| Some(ConsumerId::new(caller.as_ref()?, request.headers())));
-    let whole = body::read(request.into_body(), &state.budget).await?;
+    let mut whole = body::read(request.into_body(), &state.budget).await?;
     let parameters: PullBody = body::json(&whole.bytes)?;
+    let plan = if parameters.settle.is_empty() { None } else { Some(SettlePlan::new(parameters.settle)?) };
+    let backend = state.backend.as_ref();
+    let of = target.subscription();
+    backend.subscribe(of).await?;
+    let mut unsettled = Vec::new();
+    if let Some(plan) = plan {
+        whole.charge(plan.batch_bytes())?;
+        unsettled.extend(plan.apply(&state, &target).await?.into_iter().filter(|result| !result.is_done()));
+    }
     drop(whole);
     let share = state.shares.for_tenant(&target.tenant);
     let request = PullRequest {
@@ -126,10 +144,9 @@ async fn pull(State(state): State<ApiState>, target: Target, mut request: Reques
         bytes_max: PULL_BYTES_MAX.min(share.responses.limit_bytes() / 8),
         lease: parameters.lease_ms.map(Duration::from_millis),
     };
-    let wait = Duration::from_millis(parameters.wait_ms).min(WAIT_MAX);
-    let backend = state.backend.as_ref();
-    let of = target.subscription();
-    backend.subscribe(of).await?;
+    // The consumer learns of failed settlements at once.
+    let wait =
+        if unsettled.is_empty() { Duration::from_millis(parameters.wait_ms).min(WAIT_MAX) } else { Duration::ZERO };
     let consumer = consumer.map(|consumer| (of.to_id(), consumer));
     let note = |delivered| {
         if let Some(key) = &consumer {
@@ -141,17 +158,20 @@ async fn pull(State(state): State<ApiState>, target: Target, mut request: Reques
     let deliveries = wait_in_a_slot(&state, &pull, wait.max(backend.wait_min())).await?;
     note(deliveries.len());
     let bytes = deliveries.iter().map(|delivery| FIELDS_BYTES + delivery.message.stored_len() as u64).sum();
-    let receipts: Vec<_> = deliveries.iter().map(|delivery| (delivery.receipt, Action::Release)).collect();
+    let batch = BatchReceipt::new(deliveries.iter().map(|delivery| delivery.receipt).collect());
+    let batch_receipt = batch.as_ref().map(BatchReceipt::to_string);
     state.traces.pulled(target.subscription(), &deliveries);
     let shown = DeliveryList { deliveries, format: parameters.format, topic: target.topic.to_string() };
     let response = if caller.is_some_and(|caller| caller.may_still(Scope::Queue)) {
-        responses::json(&share.responses, bytes, Deliveries { messages: shown }).await
+        responses::json(&share.responses, bytes, Deliveries { messages: shown, batch_receipt, unsettled }).await
     } else {
         Err(ApiError::new(ErrorClass::Forbidden, "forbidden", "the token was revoked while this pull waited"))
     };
     if response.is_err() {
         // They were never delivered, so the next pull gets them and no attempt is counted.
-        ignore_error(backend.settle(of, receipts).await, "they come back when their lease ends");
+        let releases =
+            batch.iter().flat_map(BatchReceipt::receipts).map(|receipt| (*receipt, Action::Release)).collect();
+        ignore_error(backend.settle(of, releases).await, "they come back when their lease ends");
     }
     response
 }

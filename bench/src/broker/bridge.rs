@@ -40,6 +40,9 @@ struct SettleResult<'r> {
 struct PullResponse<'r> {
     #[serde(borrow)]
     messages: Vec<LeasedMessage<'r>>,
+    batch_receipt: Option<&'r str>,
+    #[serde(default)]
+    unsettled: Vec<SettleResult<'r>>,
 }
 
 #[derive(Deserialize)]
@@ -78,22 +81,56 @@ impl Bridge {
         Ok(response)
     }
 
-    /// Pulls and settles once, and returns how many messages there were.
-    fn consume_some(&self, count_max: usize) -> io::Result<usize> {
-        let pull = format!(r#"{{"max_messages":{count_max},"wait_ms":1000}}"#);
+    /// Pulls once, and returns how many messages there were. `pending` is the settlement that the next request carries.
+    fn consume_some(&self, count_max: usize, pending: &mut Option<String>) -> io::Result<usize> {
+        let settle = pending.take().map(|settlement| format!(r#","settle":[{settlement}]"#)).unwrap_or_default();
+        let pull = format!(r#"{{"max_messages":{count_max},"wait_ms":1000{settle}}}"#);
         let response = self.request("POST", &format!("{SUBSCRIPTION}/pull"), &pull)?;
-        let PullResponse { messages } = serde_json::from_slice(&response.body)?;
-        if messages.is_empty() {
-            return Ok(0);
+        let PullResponse { messages, batch_receipt, unsettled } = serde_json::from_slice(&response.body)?;
+        check_settled(&unsettled)?;
+        *pending = batch_receipt.map(ack);
+        // An earlier build has no receipts for batches.
+        if pending.is_none() && !messages.is_empty() {
+            self.settle(&Vec::from_iter(messages.iter().map(|message| ack(message.receipt))).join(","))?;
         }
-        let ack = |message: &LeasedMessage<'_>| format!(r#"{{"receipt":"{}","action":"ack"}}"#, message.receipt);
-        let acks = format!("[{}]", Vec::from_iter(messages.iter().map(ack)).join(","));
-        let response = self.request("POST", &format!("{SUBSCRIPTION}/settle"), &acks)?;
+        Ok(messages.len())
+    }
+
+    fn settle(&self, settlements: &str) -> io::Result<()> {
+        let response = self.request("POST", &format!("{SUBSCRIPTION}/settle"), &format!("[{settlements}]"))?;
         let Results::<SettleResult<'_>> { results } = serde_json::from_slice(&response.body)?;
-        match results.iter().find(|settled| settled.result != "done") {
-            Some(failed) => Err(io::Error::other(format!("an acknowledgement got {}", failed.result))),
-            None => Ok(messages.len()),
+        check_settled(&results)
+    }
+
+    /// Lets one pull take several messages of a key.
+    pub(super) fn allow_runs(&self) -> io::Result<()> {
+        self.request("PUT", SUBSCRIPTION, r#"{"ordering":"runs"}"#).map(drop)
+    }
+
+    /// Publishes messages that have three ordering keys in turn.
+    pub(super) fn publish_with_keys(&self, count: usize) -> io::Result<()> {
+        let messages = (0..BATCH).map(|number| format!(r#"{{"ordering_key":"{}","data":{}}}"#, number % 3, payload()));
+        self.publish_batches(&Vec::from_iter(messages), count / BATCH)
+    }
+
+    fn publish_batches(&self, messages: &[String], times: usize) -> io::Result<()> {
+        let body = format!(r#"{{"messages":[{}]}}"#, messages.join(","));
+        for _ in 0..times {
+            let response = self.request("POST", "/messages/batch", &body)?;
+            serde_json::from_slice::<Results<StoredMessage>>(&response.body)?;
         }
+        Ok(())
+    }
+}
+
+fn ack(receipt: &str) -> String {
+    format!(r#"{{"receipt":"{receipt}","action":"ack"}}"#)
+}
+
+fn check_settled(results: &[SettleResult<'_>]) -> io::Result<()> {
+    match results.iter().find(|settled| settled.result != "done") {
+        Some(failed) => Err(io::Error::other(format!("an acknowledgement got {}", failed.result))),
+        None => Ok(()),
     }
 }
 
@@ -102,12 +139,7 @@ impl Side for Bridge {
         if batch == 1 {
             return (0..count).try_for_each(|_| self.request("POST", "/messages", &payload()).map(drop));
         }
-        let body = format!(r#"{{"messages":[{}]}}"#, vec![format!(r#"{{"data":{}}}"#, payload()); batch].join(","));
-        for _ in 0..count / batch {
-            let response = self.request("POST", "/messages/batch", &body)?;
-            serde_json::from_slice::<Results<StoredMessage>>(&response.body)?;
-        }
-        Ok(())
+        self.publish_batches(&vec![format!(r#"{{"data":{}}}"#, payload()); batch], count / batch)
     }
 
     fn consume(&self, count: usize) -> io::Result<()> {
@@ -115,13 +147,14 @@ impl Side for Bridge {
         side_by_side(|| {
             // A consumer asks only for messages that no other one will, so that none waits at the end.
             let claim = |left: usize| (left > 0).then(|| left.saturating_sub(BATCH / CLIENTS));
+            let mut pending = None;
             while let Ok(left) = unclaimed.fetch_update(Ordering::Relaxed, Ordering::Relaxed, claim) {
                 let mut claimed = left.min(BATCH / CLIENTS);
                 while claimed > 0 {
-                    claimed -= self.consume_some(claimed)?;
+                    claimed -= self.consume_some(claimed, &mut pending)?;
                 }
             }
-            Ok(())
+            pending.map_or(Ok(()), |settlement| self.settle(&settlement))
         })
     }
 }

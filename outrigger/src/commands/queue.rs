@@ -301,7 +301,7 @@ async fn pull(args: PullArgs) -> Result<(), Failure> {
     let client = args.connection.client()?;
     let path = subscription_path(&args.topic, &args.subscription);
     let body = json!({ "max_messages": args.limit, "wait_ms": args.wait });
-    let Deliveries::<Vec<Value>> { messages } = client.call(Call::post(format!("{path}/pull"), &body)).await?;
+    let Deliveries::<Vec<Value>> { messages, .. } = client.call(Call::post(format!("{path}/pull"), &body)).await?;
     if messages.is_empty() {
         eprintln!("outrigger: no messages available");
         return Ok(());

@@ -60,7 +60,7 @@ pub use open_message::DeadReason;
 pub use opening::{EngineContext, OpenReport, OpenedEngine, open};
 pub use publish::{PublishOutcome, Verdicts, WhenPublished};
 pub use pull::{Delivery, PullBatch, PullRequest, SubscriptionNumber};
-pub use receipt::Receipt;
+pub use receipt::{BatchReceipt, Receipt};
 pub use settings::{ConsumerSettings, EngineSettings, KeyOrdering, Overflow, SubscriptionSettings, TopicSettings};
 pub use settle::{Action, SettleOutcome};
 pub use subscription::{DeadExpired, SubscriptionCounts};

@@ -19,6 +19,8 @@ use queue_backend::{Owner, QueueBackend, ReplicaAddress};
 use queue_engine::{SubscriptionRef, SubscriptionView, TopicView};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
+use serde::Deserialize;
+use serde::de::IgnoredAny;
 use service::http_client::{HttpClient, Incoming};
 use service::openapi::JSON;
 use service::{Body, BoxError, Caller, Registry, ResponseBody, Scope, full};
@@ -164,6 +166,13 @@ impl Forwarder {
             };
             // A pull that has waited does not wait all over again, beyond its client's timeout.
             if call.is_pull() && sent.elapsed() > 2 * CONNECT_TIMEOUT {
+                if call.has_settlements() {
+                    return Err(self
+                        .backend
+                        .kind()
+                        .unconfirmed("the replica that got these settlements has ended")
+                        .into());
+                }
                 return Ok(Some(no_messages()));
             }
             if failing_since.get_or_insert_with(Instant::now).elapsed() > FAILOVER_DEADLINE {
@@ -231,6 +240,15 @@ impl Forwarder {
 }
 
 impl Call<'_> {
+    /// Whether it is a pull with settlements, which an empty response would report as done.
+    fn has_settlements(&self) -> bool {
+        #[derive(Deserialize)]
+        struct Settlements {
+            settle: Vec<IgnoredAny>,
+        }
+        serde_json::from_slice::<Settlements>(&self.body).is_ok_and(|body| !body.settle.is_empty())
+    }
+
     fn is_pull(&self) -> bool {
         self.method == Method::POST && self.target.split('?').next().is_some_and(|path| path.ends_with("/pull"))
     }

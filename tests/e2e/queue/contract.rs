@@ -15,6 +15,7 @@ use testkit::{DEADLINE, eventually};
 pub(super) const CONTRACT: &[Case] = cases![
     delays_and_retry_pauses_are_kept_and_hold_up_no_other_message,
     a_message_arrives_whole_and_is_settled_once,
+    a_pull_settles_the_previous_batch_except_for_its_failures,
     the_first_subscription_gets_what_was_published_before_it,
     every_subscription_gets_every_message_that_its_filter_admits,
     a_waiting_pull_gets_a_message_when_it_is_published,
@@ -75,6 +76,34 @@ fn a_message_arrives_whole_and_is_settled_once(client: &Client) {
         [&event["id"], &event["source"], &event["type"], &event["data"]],
         ["e-1", "/shop", "order.paid", "paid"]
     );
+}
+
+fn a_pull_settles_the_previous_batch_except_for_its_failures(client: &Client) {
+    const PULL: &str = "/subscriptions/billing/pull";
+    client.subscribe(&json!({}));
+    client.publish_batch((0..40).map(|number| json!({ "data": number })));
+    let mut settle = Vec::new();
+    let mut count = 0;
+    eventually("all messages arrive", || {
+        let response = client.call("POST", PULL, &json!({ "max_messages": 15, "wait_ms": 1_000, "settle": settle }));
+        assert_eq!(response["unsettled"], Value::Null);
+        settle =
+            Vec::from_iter(response.get("batch_receipt").map(|batch| json!({ "receipt": batch, "action": "ack" })));
+        for message in response["messages"].as_array().unwrap() {
+            count += 1;
+            if message["data"].as_u64().unwrap() % 17 == 0 {
+                settle.push(json!({ "receipt": message["receipt"], "action": "reject" }));
+            }
+        }
+        count == 40
+    });
+    let invalid = json!({ "settle": [settle[0], { "receipt": "0-1-1.1+ffff", "action": "ack" }] });
+    assert_eq!(client.request("POST", PULL, &[], invalid.to_string().as_bytes()).status, 400);
+    let results = client.call("POST", "/subscriptions/billing/settle", &json!(settle));
+    assert_eq!(results["results"][0], json!({ "receipt": settle[0]["receipt"], "result": "done" }));
+    client.expect_counts([0, 0, 3]);
+    assert_eq!(payloads(&client.dead_letters()), ["0", "17", "34"]);
+    assert_eq!(client.call("POST", PULL, &json!({ "settle": settle }))["unsettled"][0]["result"], "lease_lost");
 }
 
 fn the_first_subscription_gets_what_was_published_before_it(client: &Client) {
