@@ -270,6 +270,7 @@ pub(crate) const SUITES: &[Suite] = &[
             Need::KafkaClient(LIBRDKAFKA),
             RABBITMQ,
             KAFKA,
+            NATIVE_CLIENTS,
             REAL_SENDERS,
         ],
         steps: &[at_once(2, E2E_WITH_DEV_BINARY)],

@@ -182,14 +182,22 @@ impl Envelope {
         }
     }
 
+    /// Like [`Envelope::take_from`]. A native client's message gets the times that the broker has delivered it with.
+    pub fn take_from_message(message: &mut NewMessage, published_at: Option<Timestamp>, now: Timestamp) -> Envelope {
+        let mut envelope = Envelope::take_from(&mut message.headers);
+        if envelope.sequence == 0 {
+            envelope.published_at = envelope.published_at.or(published_at);
+            envelope.expires_at = envelope.expires_at.or(Envelope::for_new(message, 0, now).expires_at);
+        }
+        envelope
+    }
+
     /// Splits what a broker delivered. A native client's message gets a sequence, and an id if it has none.
     pub(crate) fn open(received: ReceivedMessage, sequences: &Sequences, now: Timestamp) -> (Message, Envelope) {
         let ReceivedMessage { mut message, published_at, .. } = received;
-        let mut envelope = Envelope::take_from(&mut message.headers);
+        let mut envelope = Envelope::take_from_message(&mut message, published_at, now);
         if envelope.sequence == 0 {
             envelope.sequence = sequences.take(1, now);
-            envelope.published_at = envelope.published_at.or(published_at);
-            envelope.expires_at = envelope.expires_at.or(Envelope::for_new(&message, 0, now).expires_at);
         }
         if message.id.is_empty() {
             message.id = new_id(now);

@@ -38,9 +38,9 @@ pub(crate) fn fingerprint(message: &Message, envelope: &Envelope) -> u64 {
     if !envelope.has_generated_id {
         hash = xxh3_64_with_seed(message.id().as_bytes(), hash);
     }
+    // A copy may have its headers in another order.
     for (name, value) in message.headers() {
-        hash = xxh3_64_with_seed(name.as_bytes(), hash);
-        hash = xxh3_64_with_seed(value.bytes(), hash);
+        hash = hash.wrapping_add(xxh3_64_with_seed(value.bytes(), xxh3_64(name.as_bytes())));
     }
     xxh3_64_with_seed(message.ordering_key().unwrap_or_default().as_bytes(), hash)
 }

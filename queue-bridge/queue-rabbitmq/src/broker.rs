@@ -5,6 +5,7 @@
 //! topic's queue of unrouted messages, which the first subscription consumes before its own.
 
 mod consumer;
+mod copies;
 mod dead_letters;
 mod deliveries;
 mod layout;
@@ -199,7 +200,8 @@ impl Broker for RabbitMq {
     }
 
     async fn bind_queue(&self, queue: &Queue, previous: &Queue) -> Result<(), BackendError> {
-        self.admin.run(async |connection| self.layout.bind(connection, queue, previous).await).await
+        self.admin.run(async |connection| self.layout.bind(connection, queue, previous).await).await?;
+        self.admin.run(async |connection| self.layout.watch_topic(connection, queue).await).await
     }
 
     async fn check_deletion(&self, queue: &Queue) -> Result<(), BackendError> {
@@ -214,7 +216,8 @@ impl Broker for RabbitMq {
     async fn release_queue(&self, queue: &Queue) -> Result<(), BackendError> {
         let binding =
             Binding { source: &self.layout.router, destination: &self.layout.source(queue), key: &queue.name };
-        self.admin.run(async |connection| binding.unbind_queue(connection).await).await
+        self.admin.run(async |connection| binding.unbind_queue(connection).await).await?;
+        self.admin.run(async |connection| self.layout.unwatch_topic(connection, queue).await).await
     }
 
     async fn seek(&self, _: &Queue, _: TopicPosition) -> Result<(), BackendError> {
@@ -222,7 +225,9 @@ impl Broker for RabbitMq {
     }
 
     async fn purge(&self, queue: &Queue) -> Result<(), BackendError> {
-        for name in self.layout.backlog(queue).into_iter().chain([self.layout.source(queue)]) {
+        for name in
+            self.layout.backlog(queue).into_iter().chain([self.layout.returned(queue), self.layout.source(queue)])
+        {
             self.admin.run(async |connection| purge_queue(connection, &name).await).await?;
         }
         Ok(())
@@ -234,6 +239,8 @@ impl Broker for RabbitMq {
         if let Some(topic) = &queue.topic {
             counts.dead = DeadLetters::for_queue(self, queue).await?.count(self).await?;
             counts.waiting = if queue.takes_backlog { self.topic_size(topic).await? } else { 0 };
+            counts.waiting +=
+                self.admin.run(async |connection| self.layout.count_returned(connection, queue).await).await?;
         }
         counts.waiting += self.admin.run(async |connection| self.layout.count(connection, &name).await).await?;
         Ok(counts)

@@ -146,6 +146,17 @@ impl Binding<'_> {
     }
 }
 
+/// Opens a channel, skipping the numbers that can no longer be used.
+///
+/// lapin 4.13 keeps the refusal that closed a channel, and returns it again when that number's turn comes.
 pub(crate) async fn open_channel(connection: &Connection) -> Result<Channel, RabbitError> {
-    within("open a channel", connection.create_channel()).await
+    let mut numbers_left = connection.configuration().channel_max();
+    loop {
+        match within("open a channel", connection.create_channel()).await {
+            Err(error) if error.reply_code().is_some() && connection.status().connected() && numbers_left > 0 => {
+                numbers_left -= 1;
+            }
+            opened => return opened,
+        }
+    }
 }

@@ -12,7 +12,8 @@ use testkit::kafka::{Kafka, KafkaPlan};
 use testkit::outrigger_process::binary_path;
 use testkit::rabbitmq::RabbitMq;
 use testkit::wire::Wire;
-use testkit::{DEADLINE, eventually, reserve_address};
+use testkit::{DEADLINE, eventually, real_input_dir, reserve_address};
+use tests::environment::repository;
 use tests::real_input::ExternalProcess;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -182,7 +183,7 @@ pub(crate) struct Client {
     pub(crate) topic: String,
     pub(crate) addresses: Vec<SocketAddr>,
     pub(crate) token: Option<String>,
-    turn: AtomicUsize,
+    pub(crate) turn: AtomicUsize,
 }
 
 impl Client {
@@ -322,6 +323,22 @@ impl Client {
         let page = self.call("GET", "/subscriptions/billing/dead-letters?limit=1000", &Value::Null);
         page["dead_letters"].as_array().unwrap().clone()
     }
+}
+
+/// The command for a method of neighbour.py.
+pub(crate) fn neighbour_command(client: &Client, method: &str, arguments: &Value) -> Command {
+    let mut command = Command::new(real_input_dir().join("queue-clients/venv/bin/python"));
+    command.arg(repository().join("tests/real-input/queue/clients/neighbour.py"));
+    let broker = if client.backend == Backend::Kafka { "kafka" } else { "rabbitmq" };
+    command.args([broker, &client.servers, method, &arguments.to_string()]);
+    command
+}
+
+/// Calls a method of neighbour.py.
+#[track_caller]
+pub(crate) fn neighbour(client: &Client, method: &str, arguments: &Value) {
+    let output = neighbour_command(client, method, arguments).output().unwrap();
+    assert!(output.status.success(), "{method}: {}", String::from_utf8_lossy(&output.stderr));
 }
 
 /// The payloads of messages, sorted: only those of one key have an order.

@@ -2,10 +2,13 @@
 //!
 //! Afterwards every confirmed message is processed or is a dead letter, no message was processed before the one before it with
 //! its key, and the subscription is empty. Each kind of fault happens once, and five times in a soak. `FAILOVER_SEED` chooses
-//! another order.
+//! another order. A second installation and a native consumer read the same topic, and must get every message too.
 
-use super::deployment::{Backend, Client, Cluster, Replica};
-use parking_lot::Mutex;
+mod neighbours;
+
+use super::deployment::{Backend, Client, Cluster, Replica, metric};
+use neighbours::Neighbours;
+use parking_lot::{Mutex, RwLock};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -47,15 +50,16 @@ enum Fault {
     KillConsumer,
     KillBrokerNode,
     CutConnections,
+    ChangePolicy,
+    RecreateTopic,
 }
 
 /// What publishers and consumers have done. A message is named `KEY/NUMBER`, or `PUBLISHER:NUMBER` without a key.
 #[derive(Default)]
 struct Load {
     confirmed: Mutex<BTreeSet<String>>,
-    processed: Mutex<Vec<String>>,
-    /// Consumers that are to die with the messages of their next pull.
-    deaths: AtomicUsize,
+    /// Publishers hold it for each round, so a writer pauses them.
+    publishing: RwLock<()>,
     is_publishing_over: AtomicBool,
     is_over: AtomicBool,
 }
@@ -70,7 +74,26 @@ impl Drop for EndOfLoad<'_> {
     }
 }
 
+/// The subscription of one installation.
+struct Subscriber {
+    client: Client,
+    processed: Mutex<Vec<String>>,
+    /// Consumers that are to die with the messages of their next pull.
+    deaths: AtomicUsize,
+}
+
+impl Subscriber {
+    /// When its replica last reported a deleted topic, in seconds since 1970.
+    fn last_loss(&self) -> Option<f64> {
+        metric(
+            self.client.next_address(),
+            r#"outrigger_queue_last_loss_timestamp_seconds{source="orders.billing",reason="deleted"}"#,
+        )
+    }
+}
+
 struct Fleet {
+    neighbours: Neighbours,
     cluster: Cluster,
     slots: Vec<(SocketAddr, Option<Replica>)>,
     random: fastrand::Rng,
@@ -79,54 +102,70 @@ struct Fleet {
 fn check(cluster: Cluster) {
     let seed = series_seed("FAILOVER_SEED", 1);
     let slots = Vec::from_iter((0..SLOT_COUNT).map(|_| (reserve_address().unwrap(), None)));
-    let mut fleet = Fleet { cluster, slots, random: fastrand::Rng::with_seed(seed) };
+    let mut fleet = Fleet {
+        neighbours: Neighbours::start(&cluster, "orders"),
+        cluster,
+        slots,
+        random: fastrand::Rng::with_seed(seed),
+    };
     for slot in 0..3 {
         fleet.start(slot);
     }
     let dir = tempfile::tempdir().unwrap();
     let balancer = start_balancer(dir.path(), &fleet.slots);
-    let client = Client::new(&[balancer.address], "orders");
+    let mut second_config = fleet.cluster.config();
+    second_config["installation"] = json!("second");
+    let second = Replica::start(&second_config);
+    let subscribers = [balancer.address, second.address()].map(|address| Subscriber {
+        client: Client::new(&[address], "orders"),
+        processed: Mutex::default(),
+        deaths: AtomicUsize::new(0),
+    });
     let load = Load::default();
     let settings = json!({ "max_attempts": 6, "lease_ms": 3_000, "backoff_min_ms": 50, "backoff_max_ms": 500 });
-    eventually("the subscription is created", || try_call(&client, "PUT", "/subscriptions/billing", &settings));
+    for Subscriber { client, .. } in &subscribers {
+        eventually("the subscription is created", || try_call(client, "PUT", "/subscriptions/billing", &settings));
+    }
 
     thread::scope(|scope| {
-        let client = &client;
+        let [ours, theirs] = &subscribers;
+        let client = &ours.client;
         let _end = EndOfLoad(&load);
         let load = &load;
         let publishers =
             Vec::from_iter((0..PUBLISHER_COUNT).map(|index| scope.spawn(move || publish(client, load, index))));
-        for _ in 0..CONSUMER_COUNT {
-            drop(scope.spawn(move || consume(client, load)));
+        for subscriber in [ours; CONSUMER_COUNT].into_iter().chain([theirs]) {
+            drop(scope.spawn(move || consume(subscriber, load)));
         }
         let begun = Instant::now();
         let plan = fleet.plan();
         for &fault in &plan {
             let confirmed = load.confirmed.lock().len();
-            let processed = load.processed.lock().len();
+            let processed = ours.processed.lock().len();
             println!("{:4} s: {confirmed} confirmed, {processed} processed; {fault:?}", begun.elapsed().as_secs());
-            fleet.inject(fault, load);
+            fleet.inject(fault, load, &subscribers);
             // Every second fault meets a fleet that has recovered, and so has messages in flight.
             if fleet.random.bool() {
-                let processed = load.processed.lock().len();
-                eventually("messages are processed again", || load.processed.lock().len() > processed + 20);
+                let processed = ours.processed.lock().len();
+                eventually("messages are processed again", || ours.processed.lock().len() > processed + 20);
             }
             thread::sleep(Duration::from_millis(fleet.random.u64(0..1_000)));
         }
-        eventually("the consumers have died", || load.deaths.load(Ordering::Relaxed) == 0);
+        eventually("the consumers have died", || ours.deaths.load(Ordering::Relaxed) == 0);
         eventually("enough messages are confirmed", || load.confirmed.lock().len() > MESSAGES_PER_FAULT * plan.len());
         load.is_publishing_over.store(true, Ordering::Relaxed);
         for publisher in publishers {
             publisher.join().unwrap();
         }
-        let dead = eventually("every confirmed message is processed or dead", || account(client, load));
+        fleet.check_all_received(load, &subscribers);
+        let dead = eventually("the dead letters are listed", || account(ours, load));
         eventually("the subscription is empty", || {
             let view = try_call(client, "GET", "/subscriptions/billing", &Value::Null).unwrap_or_default();
             if view["depth"] == 0 { Ok(()) } else { Err(view) }
         });
-        check_order(&load.processed.lock(), &dead);
+        check_order(&ours.processed.lock(), &dead);
         let confirmed = load.confirmed.lock().len();
-        let processed = load.processed.lock().len();
+        let processed = ours.processed.lock().len();
         println!("{confirmed} confirmed, {processed} processed, {} dead letters", dead.len());
         assert!(dead.len() < confirmed / 20, "too little was processed to prove anything");
     });
@@ -136,8 +175,18 @@ impl Fleet {
     /// Each kind of fault equally often, in random order.
     fn plan(&mut self) -> Vec<Fault> {
         use Fault::*;
-        let kinds =
-            [KillReplica, StopReplica, HangReplica, ScaleUp, ScaleDown, KillConsumer, KillBrokerNode, CutConnections];
+        let kinds = [
+            KillReplica,
+            StopReplica,
+            HangReplica,
+            ScaleUp,
+            ScaleDown,
+            KillConsumer,
+            KillBrokerNode,
+            CutConnections,
+            ChangePolicy,
+            RecreateTopic,
+        ];
         let mut plan = kinds.repeat(rounds(1, 5));
         self.random.shuffle(&mut plan);
         plan
@@ -162,7 +211,7 @@ impl Fleet {
         owner.copied().unwrap_or(any)
     }
 
-    fn inject(&mut self, fault: Fault, load: &Load) {
+    fn inject(&mut self, fault: Fault, load: &Load, subscribers: &[Subscriber]) {
         let victim = self.victim();
         let node = self.random.usize(..3);
         let free = Vec::from_iter((0..SLOT_COUNT).filter(|slot| self.slots[*slot].1.is_none()));
@@ -186,7 +235,7 @@ impl Fleet {
                 process.signal(Signal::CONT);
             }
             Fault::KillConsumer => {
-                load.deaths.fetch_add(1, Ordering::Relaxed);
+                subscribers[0].deaths.fetch_add(1, Ordering::Relaxed);
             }
             Fault::KillBrokerNode => {
                 self.cluster.kill(node);
@@ -198,7 +247,35 @@ impl Fleet {
                     wire.cut();
                 }
             }
+            Fault::ChangePolicy => self.neighbours.change_policy(&self.cluster, &mut self.random),
+            Fault::RecreateTopic => {
+                // A deleted topic takes its unread messages with it, which would hide the loss of later ones.
+                let _paused = load.publishing.write();
+                self.check_all_received(load, subscribers);
+                let reported_before = subscribers[1].last_loss();
+                self.neighbours.recreate_topic();
+                // An exchange takes its bindings with it. An installation that does not publish finds that out only later.
+                if self.cluster.backend == Backend::RabbitMq {
+                    eventually("the second installation reports the gap", || {
+                        subscribers[1].last_loss() > reported_before
+                    });
+                }
+            }
         }
+    }
+
+    /// Waits until each subscriber and the native consumer have every confirmed message, and checks the order of keys.
+    fn check_all_received(&self, load: &Load, subscribers: &[Subscriber]) {
+        for (index, subscriber) in subscribers.iter().enumerate() {
+            let awaited = format!("every confirmed message is processed or dead in installation {index}");
+            let dead = eventually(&awaited, || account(subscriber, load));
+            check_order(&subscriber.processed.lock(), &dead);
+        }
+        eventually("the native consumer has every confirmed message", || {
+            let received = self.neighbours.received();
+            let missing = Vec::from_iter(load.confirmed.lock().difference(&received).take(20).cloned());
+            if missing.is_empty() { Ok(()) } else { Err(missing) }
+        });
     }
 }
 
@@ -266,6 +343,7 @@ fn publish(client: &Client, load: &Load, publisher: usize) {
             |(index, delay_ms)| json!({ "data": format!("{publisher}:{}", round * 4 + index), "delay_ms": delay_ms }),
         );
         let mut unconfirmed: Vec<Value> = with_key.chain(without).collect();
+        let _publishing = load.publishing.read();
         while !unconfirmed.is_empty() && !load.is_over.load(Ordering::Relaxed) {
             let Some(response) = try_call(client, "POST", "/messages/batch", &json!({ "messages": unconfirmed }))
             else {
@@ -280,13 +358,15 @@ fn publish(client: &Client, load: &Load, publisher: usize) {
 }
 
 /// Processes messages. One in ten fails at its first attempt, and one in 101 at every attempt.
-fn consume(client: &Client, load: &Load) {
+fn consume(subscriber: &Subscriber, load: &Load) {
+    let client = &subscriber.client;
     while !load.is_over.load(Ordering::Relaxed) {
         let pull = json!({ "max_messages": 50, "wait_ms": 1_000 });
         let Some(pulled) = try_call(client, "POST", "/subscriptions/billing/pull", &pull) else { continue };
         let messages = pulled["messages"].as_array().unwrap();
         let take_one = |deaths: usize| deaths.checked_sub(1);
-        if messages.is_empty() || load.deaths.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take_one).is_ok() {
+        if messages.is_empty() || subscriber.deaths.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take_one).is_ok()
+        {
             continue;
         }
         let settlements: Value = messages
@@ -296,7 +376,7 @@ fn consume(client: &Client, load: &Load) {
                 let lot = name.bytes().fold(7_u32, |lot, byte| lot.wrapping_mul(31).wrapping_add(byte.into()));
                 let fails = lot % 101 == 0 || (lot % 10 == 0 && message["attempt"] == 1);
                 if !fails {
-                    load.processed.lock().push(name.to_owned());
+                    subscriber.processed.lock().push(name.to_owned());
                 }
                 json!({ "receipt": message["receipt"], "action": if fails { "nack" } else { "ack" } })
             })
@@ -307,18 +387,18 @@ fn consume(client: &Client, load: &Load) {
 }
 
 /// Returns the dead letters, or else some confirmed messages that are neither processed nor dead.
-fn account(client: &Client, load: &Load) -> Result<BTreeSet<String>, (usize, Vec<String>)> {
+fn account(subscriber: &Subscriber, load: &Load) -> Result<BTreeSet<String>, (usize, Vec<String>)> {
     let mut dead = BTreeSet::new();
     let mut from = json!(0);
     while !from.is_null() {
         let path = format!("/subscriptions/billing/dead-letters?limit=1000&from={from}");
-        let page = try_call(client, "GET", &path, &Value::Null).ok_or((0, Vec::new()))?;
+        let page = try_call(&subscriber.client, "GET", &path, &Value::Null).ok_or((0, Vec::new()))?;
         dead.extend(
             page["dead_letters"].as_array().unwrap().iter().map(|letter| letter["data"].as_str().unwrap().to_owned()),
         );
         from = page["next"].clone();
     }
-    let processed = BTreeSet::from_iter(load.processed.lock().iter().cloned());
+    let processed = BTreeSet::from_iter(subscriber.processed.lock().iter().cloned());
     let missing =
         Vec::from_iter(load.confirmed.lock().difference(&processed).filter(|name| !dead.contains(*name)).cloned());
     if missing.is_empty() { Ok(dead) } else { Err((missing.len(), missing.into_iter().take(20).collect())) }

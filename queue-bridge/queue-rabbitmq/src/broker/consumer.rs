@@ -8,13 +8,14 @@
 //! unacknowledged, and fetched again once the session has settled the first ones, or has only slow ones left.
 
 use super::RabbitMq;
-use super::deliveries::{received, received_by_subscription, return_count};
-use super::layout::{Absence, Declarer, Layout};
+use super::copies::{COPY_OF, Copies};
+use super::deliveries::{header, received, received_by_subscription, return_count};
+use super::layout::{Absence, Declarer};
 use super::link::guarded;
 use crate::connection::{close, lost, queued, within};
 use crate::error::RabbitError;
 use crate::properties::read_message;
-use crate::topology::look_up;
+use crate::topology::{look_up, message_count, open_channel};
 use crate::unreadable::{self, Search};
 use basics::Clock;
 use futures_util::{FutureExt, StreamExt};
@@ -25,8 +26,8 @@ use lapin::{Channel, Connection, Consumer};
 use queue_backend::BackendError;
 use queue_broker::limits::{BATCH_MESSAGES, BROKER_DEADLINE};
 use queue_broker::{Destination, Envelope, OutgoingMessage, Session};
-use queue_engine::DeadReason;
-use std::collections::BTreeSet;
+use queue_engine::{DeadReason, HeaderValue, NewMessage};
+use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 use tokio::time::timeout;
 
@@ -42,15 +43,18 @@ const RENEWAL_COUNT: i64 = 2;
 /// The state of one connection.
 struct Feed<'s> {
     session: &'s Session,
-    layout: &'s Layout,
+    broker: &'s RabbitMq,
     renewal_count: i64,
+    /// Whether returned messages are moved to a queue of ours.
+    makes_copies: bool,
+    copies: Copies,
     prefetch: u16,
     /// Added to delivery tags, so that those of a session's later connections are new.
     tag_base: u64,
     highest_tag: u64,
     /// All tags up to the highest that are not acknowledged, whether or not they have been read.
     unacknowledged: BTreeSet<u64>,
-    /// The first is that of the backlog, if the subscription takes it. They must outlive the connection: dropping one cancels it.
+    /// The last is that of its own queue, after any with older messages. They must outlive the connection: dropping one cancels it.
     consumers: Vec<Consumer>,
     /// Whether deliveries are being dropped, and whether one of those had an ordering key.
     dropped: Option<bool>,
@@ -60,6 +64,14 @@ struct Feed<'s> {
     /// The largest payload and the number of messages since the prefetch was last evaluated.
     largest: usize,
     evaluated_count: u32,
+}
+
+/// A message that is to be moved to the queue of returned messages.
+struct PlannedCopy {
+    tag: u64,
+    is_dropped: bool,
+    message: NewMessage,
+    envelope: Envelope,
 }
 
 pub(super) async fn run(broker: &RabbitMq, session: &Session) -> Result<(), BackendError> {
@@ -77,7 +89,9 @@ pub(super) async fn run(broker: &RabbitMq, session: &Session) -> Result<(), Back
         let (unacknowledged, consumers) = Default::default();
         let mut feed = Feed {
             session,
-            layout: &broker.layout,
+            broker,
+            makes_copies: false,
+            copies: Copies::new(service::clock::random_u64()),
             renewal_count: RENEWAL_COUNT,
             prefetch,
             tag_base,
@@ -122,34 +136,22 @@ impl Feed<'_> {
     /// Runs until the session closes, or until it needs a new connection with the returned prefetch.
     async fn run(&mut self, connection: &Connection) -> Result<Option<u16>, RabbitError> {
         let session = self.session;
-        let queue = self.session.queue();
-        let layout = self.layout;
-        let name = layout.source(queue);
-        let backlog = layout.backlog(queue);
         // Each idle close would count towards the delivery limit of a policy.
         session.keep_while_idle();
         let open = async {
-            if layout.ensure_queue(connection, queue, Absence::Loss).await? != Declarer::ThisVersion {
-                self.renewal_count = 1;
-                tracing::warn!(
-                    queue = name.as_str(),
-                    "this queue was declared elsewhere, so a policy may drop its messages; see `outrigger doctor`"
-                );
-            }
-            let channel = within("open a channel", connection.create_channel()).await?;
-            within("set the prefetch count", channel.basic_qos(self.prefetch, BasicQosOptions::default())).await?;
-            self.consume(&channel, backlog.as_deref().unwrap_or(&name)).await?;
-            Ok(channel)
+            let queues = self.ensure_queues(connection).await?;
+            let channel = open_channel(connection).await?;
+            self.consume(&channel, &queues[0]).await?;
+            Ok((channel, queues))
         };
-        let channel = tokio::select! {
+        let (channel, mut queues) = tokio::select! {
             opened = guarded(connection, open) => opened?,
             () = session.closed() => return Ok(None),
         };
-        // The backlog is older than all in the subscription's own queue, which therefore waits until it has been fetched.
-        let mut backlog = backlog;
+        // Each queue has older messages than the next, which therefore waits until they have been fetched.
         let mut backlog_check = tokio::time::interval(BACKLOG_INTERVAL);
         backlog_check.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-        if backlog.is_none() {
+        if queues.len() == 1 {
             session.opened();
         }
         let mut starvation_check = tokio::time::interval(STARVED_AFTER);
@@ -162,13 +164,18 @@ impl Feed<'_> {
                 biased;
                 () = session.closed() => return self.acknowledge(connection, &channel).await.map(|()| None),
                 () = session.acks_due() => self.acknowledge(connection, &channel).await?,
-                batch = next_batch(&mut self.consumers) => self.deliver(batch?),
-                _ = backlog_check.tick(), if backlog.is_some() => {
-                    let found = guarded(connection, look_up(connection, backlog.as_deref().unwrap_or_default())).await?;
+                batch = next_batch(&mut self.consumers) => self.take(batch?, connection, &channel).await?,
+                _ = backlog_check.tick(), if queues.len() > 1 => {
+                    let found = guarded(connection, look_up(connection, &queues[0])).await?;
                     // A replica that hangs still holds messages, which the count leaves out.
-                    if found.is_none_or(|found| found.message_count() == 0 && found.consumer_count() <= 1) {
-                        guarded(connection, self.consume(&channel, &name)).await?;
-                        backlog = None;
+                    let is_fetched = found.is_none_or(|found| found.message_count() == 0 && found.consumer_count() <= 1);
+                    // Deliveries that arrived meanwhile count too.
+                    if let Some(batch) = next_batch(&mut self.consumers).now_or_never() {
+                        self.take(batch?, connection, &channel).await?;
+                    }
+                    if is_fetched && self.unacknowledged.len() <= usize::from(self.prefetch) {
+                        queues.pop_front();
+                        guarded(connection, self.consume(&channel, &queues[0])).await?;
                     }
                     session.opened();
                 }
@@ -181,30 +188,82 @@ impl Feed<'_> {
         }
     }
 
+    /// Returns the queues to consume, the one with the oldest messages first.
+    async fn ensure_queues(&mut self, connection: &Connection) -> Result<VecDeque<String>, RabbitError> {
+        let queue = self.session.queue();
+        let layout = &self.broker.layout;
+        let name = layout.source(queue);
+        if layout.ensure_queue(connection, queue, Absence::Loss).await? != Declarer::ThisVersion {
+            self.renewal_count = 1;
+            self.makes_copies = queue.topic.is_some();
+            tracing::warn!(
+                queue = name.as_str(),
+                "this queue was declared elsewhere, so a policy may drop its messages; see `outrigger doctor`"
+            );
+        }
+        let mut queues = VecDeque::from_iter(layout.backlog(queue));
+        // It can outlast the queue that it was made for, if that is deleted and then declared by us.
+        let returned = layout.returned(queue);
+        if queue.topic.is_some() && message_count(connection, &returned).await?.is_some() {
+            queues.push_back(returned);
+        }
+        queues.push_back(name);
+        Ok(queues)
+    }
+
     async fn consume(&mut self, channel: &Channel, queue: &str) -> Result<(), RabbitError> {
+        // The queue of returned messages also needs room for the copies of one prefetch from the subscription's own.
+        let is_returned = queue == self.broker.layout.returned(self.session.queue());
+        let prefetch = if is_returned { self.prefetch.saturating_mul(2) } else { self.prefetch };
+        within("set the prefetch count", channel.basic_qos(prefetch, BasicQosOptions::default())).await?;
         let consume =
             channel.basic_consume(queue.into(), "".into(), BasicConsumeOptions::default(), FieldTable::default());
         self.consumers.push(within("start the consumer", consume).await?);
         Ok(())
     }
 
-    fn deliver(&mut self, batch: Vec<Delivery>) {
+    async fn take(
+        &mut self,
+        batch: Vec<Delivery>,
+        connection: &Connection,
+        channel: &Channel,
+    ) -> Result<(), RabbitError> {
+        let planned = self.deliver(batch);
+        self.publish_copies(&planned).await;
+        self.acknowledge(connection, channel).await
+    }
+
+    /// Hands deliveries to the session, and returns those that need a copy.
+    fn deliver(&mut self, batch: Vec<Delivery>) -> Vec<PlannedCopy> {
         // After one delivery is dropped, all later ones are too, even if memory is free again. They would otherwise
         // overtake it.
         let is_out_of_memory = self.dropped.is_some() || self.session.is_out_of_memory();
         let mut kept = Vec::with_capacity(batch.len());
+        let mut planned = Vec::new();
         for delivery in batch {
-            // Both consumers share the channel's tags, so a lower tag may still be unread in the other's buffer. It
+            // All consumers share the channel's tags, so a lower tag may still be unread in another's buffer. It
             // counts as unacknowledged, which keeps a cumulative acknowledgement from covering it.
             self.unacknowledged.extend(self.highest_tag + 1..=delivery.delivery_tag);
             self.highest_tag = self.highest_tag.max(delivery.delivery_tag);
             self.largest = self.largest.max(delivery.data.len());
             self.evaluated_count = self.evaluated_count.saturating_add(1);
             let tag = delivery.delivery_tag;
-            let needs_renewal = return_count(&delivery) >= self.renewal_count;
+            let mark = header(&delivery, COPY_OF).and_then(|value| value.as_long_string());
+            if mark.is_some_and(|mark| self.copies.receive(&mark.to_string(), tag)) {
+                continue;
+            }
+            let returns = return_count(&delivery);
+            let is_at_risk = self.makes_copies && returns > 0 && !self.is_from_internal_queue(&delivery);
             let convert = if self.session.queue().topic.is_some() { received_by_subscription } else { received };
             let mut received = convert(self.tag_base + tag, delivery);
-            received.needs_renewal = needs_renewal;
+            received.needs_renewal = returns >= self.renewal_count;
+            if is_at_risk {
+                let mut message = received.message.clone();
+                let now = service::SystemClock::new().now();
+                let envelope = Envelope::take_from_message(&mut message, received.published_at, now);
+                message.headers.push((COPY_OF.to_owned(), HeaderValue::Text(self.copies.mark(tag))));
+                planned.push(PlannedCopy { tag, is_dropped: is_out_of_memory, message, envelope });
+            }
             if is_out_of_memory {
                 self.dropped_tags.push(tag);
                 self.dropped = Some(self.dropped == Some(true) || received.message.ordering_key.is_some());
@@ -213,13 +272,52 @@ impl Feed<'_> {
             }
         }
         self.session.deliver(kept);
+        planned
+    }
+
+    /// Whether a delivery is from the queue of unrouted or of returned messages. Only the router reaches those.
+    fn is_from_internal_queue(&self, delivery: &Delivery) -> bool {
+        delivery.exchange.as_str() == self.broker.layout.router
+            && delivery.routing_key.as_str() != self.session.queue().name
+    }
+
+    async fn publish_copies(&mut self, planned: &[PlannedCopy]) {
+        if planned.is_empty() {
+            return;
+        }
+        let name = self.broker.layout.returned(self.session.queue());
+        let outgoing =
+            planned.iter().map(|copy| OutgoingMessage { message: &copy.message, envelope: copy.envelope.clone() });
+        let outgoing = Vec::from_iter(outgoing);
+        let outcomes = self.broker.publish_routed(&Destination::Queue(name.clone()), &outgoing).await;
+        for (copy, outcome) in planned.iter().zip(outcomes) {
+            if let Err(error) = outcome {
+                // In the next session, later copies would overtake this message.
+                self.makes_copies = false;
+                let error = error.reason();
+                tracing::warn!(
+                    queue = name.as_str(),
+                    error = error.as_str(),
+                    "cannot protect messages from a delivery limit"
+                );
+                return;
+            }
+            if copy.is_dropped {
+                self.copies.confirm_dropped(copy.tag);
+            } else {
+                self.copies.confirm(copy.tag);
+            }
+        }
     }
 
     /// Fetches the dropped deliveries again while a long lease or pause keeps the session from becoming empty.
     async fn requeue_if_starved(&mut self, connection: &Connection, channel: &Channel) -> Result<(), RabbitError> {
         let is_starved = !self.session.has_ready() && !self.session.is_out_of_memory();
         // Only a used-up prefetch rules out a newer delivery that is on its way, and would overtake the returned ones.
-        let keeps_order = self.dropped == Some(false) || self.unacknowledged.len() >= usize::from(self.prefetch);
+        // Copies come from a second queue, which has a prefetch and an order of its own.
+        let has_copies = self.unacknowledged.first().is_some_and(|lowest| self.copies.may_be_open(*lowest));
+        let is_used_up = !has_copies && self.unacknowledged.len() >= usize::from(self.prefetch);
+        let keeps_order = self.dropped == Some(false) || is_used_up;
         // The session must be starved at two checks in a row, so that a brief gap does not cause a second transfer.
         if !(std::mem::replace(&mut self.was_starved, is_starved) && is_starved && keeps_order) {
             return Ok(());
@@ -227,7 +325,10 @@ impl Feed<'_> {
         self.dropped = None;
         self.was_starved = false;
         for tag in std::mem::take(&mut self.dropped_tags) {
-            self.unacknowledged.remove(&tag);
+            // One that was copied is acknowledged already.
+            if !self.unacknowledged.remove(&tag) {
+                continue;
+            }
             let requeue = channel.basic_reject(tag, BasicRejectOptions { requeue: true });
             guarded(connection, within("take a message back", requeue)).await?;
         }
@@ -267,8 +368,12 @@ impl Feed<'_> {
 
     async fn acknowledge(&mut self, connection: &Connection, channel: &Channel) -> Result<(), RabbitError> {
         let tags = self.session.take_acks().into_iter().filter_map(|tag| tag.checked_sub(self.tag_base));
+        let mut tags = self.copies.take_acks(tags);
         // RabbitMQ closes the channel at a tag that it does not know, so only this connection's open tags are sent.
-        let mut tags: Vec<u64> = tags.filter(|tag| self.unacknowledged.remove(tag)).collect();
+        tags.retain(|tag| self.unacknowledged.remove(tag));
+        if tags.is_empty() {
+            return Ok(());
+        }
         tags.sort_unstable();
         // One cumulative frame acknowledges all tags below the oldest unsettled one. Each tag above it needs its own
         // frame.

@@ -1,5 +1,6 @@
 //! Converts what the broker delivers, from queues and from streams of dead letters.
 
+use super::copies::COPY_OF;
 use crate::properties::{ROUTING_KEY, SEQUENCE_HEADER, read_message, read_sequence};
 use basics::Timestamp;
 use lapin::message::Delivery;
@@ -38,7 +39,9 @@ pub(super) fn received(tag: u64, delivery: Delivery) -> ReceivedMessage {
     let Delivery { exchange, routing_key, properties, data, .. } = delivery;
     let key = publishers_key(exchange.as_str(), routing_key.as_str());
     let mut message = read_message(&properties, key.unwrap_or_default(), data);
-    message.headers.retain(|(name, _)| !RETURN_COUNTS.contains(&name.as_str()) && name != STREAM_OFFSET);
+    message
+        .headers
+        .retain(|(name, _)| !RETURN_COUNTS.contains(&name.as_str()) && name != STREAM_OFFSET && name != COPY_OF);
     let sequence = read_sequence(&properties).map(|sequence| HeaderValue::Text(sequence.to_string()));
     message.headers.extend(sequence.map(|sequence| (SEQUENCE_HEADER.to_owned(), sequence)));
     // A publisher's `timestamp` has whole seconds, and some clients write milliseconds there.

@@ -6,10 +6,10 @@
 //! - nothing is published to the default exchange, because that permission opens every queue of the virtual host.
 
 use crate::connection::within;
-use crate::error::{ACCESS_REFUSED, PRECONDITION_FAILED, RabbitError};
+use crate::error::{ACCESS_REFUSED, NOT_FOUND, PRECONDITION_FAILED, RabbitError};
 use crate::topology::{
     Binding, REST, declare_exchange, declare_quorum_queue, declare_stream, delete_exchange, delete_queue, has_exchange,
-    message_count, open_channel,
+    look_up, message_count, open_channel,
 };
 use lapin::options::{ExchangeBindOptions, ExchangeDeclareOptions};
 use lapin::types::{AMQPValue, FieldTable};
@@ -44,6 +44,14 @@ pub(super) enum Absence {
     Loss,
 }
 
+/// Whether a subscription has an exchange that disappears with its topic.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Watch {
+    Active,
+    /// The user lacks the permission.
+    Refused,
+}
+
 pub(super) struct Layout {
     pub(super) context: BrokerContext,
     /// The direct exchange through which each queue and stream of the installation is reached alone.
@@ -52,13 +60,15 @@ pub(super) struct Layout {
     pub(super) evicted: String,
     /// The messages that each queue had when it was last counted. They are lost if the queue disappears.
     known_counts: Mutex<HashMap<String, u64>>,
+    /// By the name of that exchange and the generation of its subscription.
+    watches: Mutex<HashMap<(String, u32), Watch>>,
 }
 
 impl Layout {
     pub(super) fn new(context: BrokerContext) -> Layout {
         let router = context.installation.singleton("queues");
         let evicted = context.installation.singleton("evicted");
-        Layout { context, router, evicted, known_counts: Mutex::default() }
+        Layout { context, router, evicted, known_counts: Mutex::default(), watches: Mutex::default() }
     }
 
     pub(super) fn source(&self, queue: &Queue) -> String {
@@ -73,6 +83,11 @@ impl Layout {
     /// The queue of unrouted messages that a subscription consumes before its own.
     pub(super) fn backlog(&self, queue: &Queue) -> Option<String> {
         if queue.takes_backlog { queue.topic.as_deref().map(|topic| self.unrouted(topic)) } else { None }
+    }
+
+    /// The queue for the [copies](super::copies) of a subscription whose own queue was declared elsewhere.
+    pub(super) fn returned(&self, queue: &Queue) -> String {
+        self.context.installation.internal("returned", &queue.name)
     }
 
     /// The stream for the dead letters of a subscription.
@@ -149,6 +164,32 @@ impl Layout {
         Ok(count)
     }
 
+    /// Counts the waiting messages in a subscription's queue of returned messages.
+    pub(super) async fn count_returned(&self, connection: &Connection, queue: &Queue) -> Result<u64, RabbitError> {
+        let name = self.returned(queue);
+        // Most subscriptions have none, and the broker logs an error for each look at a missing queue.
+        if queue.is_managed && !self.known_counts.lock().contains_key(&name) {
+            return Ok(0);
+        }
+        self.ensure_returned(connection, queue).await
+    }
+
+    /// Ensures a subscription's queue of returned messages, and counts those that wait there.
+    async fn ensure_returned(&self, connection: &Connection, queue: &Queue) -> Result<u64, RabbitError> {
+        let name = self.returned(queue);
+        let count = message_count(connection, &name).await?;
+        let known = self.known_counts.lock().insert(name.clone(), count.unwrap_or(0)).unwrap_or(0);
+        if count.is_none() {
+            if known > 0 {
+                self.context.losses.report(&queue.name, LossReason::Deleted, known);
+            }
+            declare_quorum_queue(connection, &name, self.arguments(&self.eviction_stream(queue))).await?;
+            tokio::time::sleep(REST).await;
+        }
+        self.route(connection, &name).await?;
+        Ok(count.unwrap_or(0))
+    }
+
     /// Ensures the queue of a subscription with its dead letters and its bindings, or the queue of a delay step.
     pub(super) async fn ensure_queue(
         &self,
@@ -167,6 +208,9 @@ impl Layout {
         let name = self.source(queue);
         Binding { source: &self.router, destination: &name, key: &queue.name }.bind_queue(connection).await?;
         let Some(topic) = &queue.topic else { return Ok(declarer) };
+        if declarer != Declarer::ThisVersion {
+            self.ensure_returned(connection, queue).await?;
+        }
         if self.context.creates_on_use {
             ensure_exchange(connection, topic).await?;
         }
@@ -174,6 +218,7 @@ impl Layout {
         if has_exchange(connection, topic).await? {
             let declared = Queue { is_managed: declarer != Declarer::AnotherProgram, ..queue.clone() };
             self.bind(connection, &declared, &declared).await?;
+            self.watch_topic(connection, queue).await?;
         }
         Ok(declarer)
     }
@@ -222,7 +267,44 @@ impl Layout {
 
     /// Declares the sentinel of a topic. The broker deletes it with its only binding, which goes when the topic is deleted.
     pub(super) async fn declare_sentinel(&self, connection: &Connection, topic: &str) -> Result<(), RabbitError> {
-        let name = self.sentinel(topic);
+        self.declare_dependent(connection, &self.sentinel(topic), topic).await
+    }
+
+    /// Reports a loss if a subscription's topic was replaced since the last call. The subscription was unbound then, and has missed
+    /// what other programs and installations published. Only a user who may write to the topic can find that out.
+    pub(super) async fn watch_topic(&self, connection: &Connection, queue: &Queue) -> Result<(), RabbitError> {
+        let Some(topic) = &queue.topic else { return Ok(()) };
+        let name = self.watcher(queue);
+        let key = (name.clone(), queue.generation);
+        let previous = self.watches.lock().get(&key).copied();
+        if previous == Some(Watch::Refused) || (previous.is_some() && has_exchange(connection, &name).await?) {
+            return Ok(());
+        }
+        if self.watches.lock().remove(&key).is_some() && previous.is_some() {
+            self.context.losses.report(&queue.name, LossReason::Deleted, 0);
+        }
+        let watch = match self.declare_dependent(connection, &name, topic).await {
+            Err(error) if error.reply_code() == Some(ACCESS_REFUSED) => Watch::Refused,
+            Err(error) if error.reply_code() == Some(NOT_FOUND) => return Ok(()),
+            declared => declared.map(|()| Watch::Active)?,
+        };
+        self.watches.lock().insert(key, watch);
+        Ok(())
+    }
+
+    /// Ends [`Layout::watch_topic`] for a subscription that is deleted.
+    pub(super) async fn unwatch_topic(&self, connection: &Connection, queue: &Queue) -> Result<(), RabbitError> {
+        let name = self.watcher(queue);
+        self.watches.lock().remove(&(name.clone(), queue.generation));
+        delete_exchange(connection, &name).await
+    }
+
+    fn watcher(&self, queue: &Queue) -> String {
+        self.context.installation.internal("watcher", &queue.name)
+    }
+
+    /// Declares an exchange that the broker deletes together with a topic.
+    async fn declare_dependent(&self, connection: &Connection, name: &str, topic: &str) -> Result<(), RabbitError> {
         let channel = open_channel(connection).await?;
         let options = ExchangeDeclareOptions {
             durable: true,
@@ -230,15 +312,14 @@ impl Layout {
             internal: true,
             ..ExchangeDeclareOptions::default()
         };
-        let declare =
-            channel.exchange_declare(name.as_str().into(), ExchangeKind::Fanout, options, FieldTable::default());
+        let declare = channel.exchange_declare(name.into(), ExchangeKind::Fanout, options, FieldTable::default());
         within("declare the exchange", declare).await?;
         let options = ExchangeBindOptions::default();
-        let bind = channel.exchange_bind(topic.into(), name.as_str().into(), "".into(), options, FieldTable::default());
+        let bind = channel.exchange_bind(topic.into(), name.into(), "".into(), options, FieldTable::default());
         let bound = within("bind the exchange", bind).await;
         // Without a binding it would never be deleted.
         if bound.is_err() {
-            delete_exchange(connection, &name).await?;
+            delete_exchange(connection, name).await?;
         }
         bound
     }
@@ -280,11 +361,27 @@ impl Layout {
 
     pub(super) async fn delete_subscription(&self, connection: &Connection, queue: &Queue) -> Result<(), RabbitError> {
         let name = self.source(queue);
+        let returned = self.returned(queue);
+        let mut is_kept = false;
         if self.declarer(connection, queue).await? == Some(Declarer::AnotherProgram) {
+            // The count leaves out the messages that a consumer still holds.
+            let found = look_up(connection, &returned).await?;
+            is_kept = found.is_some_and(|found| found.message_count() > 0 || found.consumer_count() > 0);
             Binding { source: &self.router, destination: &name, key: &queue.name }.unbind_queue(connection).await?;
         } else {
             delete_queue(connection, &name).await?;
         }
+        // The other program's queue keeps its messages, so those that were taken from it are kept too.
+        if is_kept {
+            tracing::warn!(
+                queue = returned.as_str(),
+                "a deleted subscription may have left messages here; create it again to consume them"
+            );
+        } else {
+            delete_queue(connection, &returned).await?;
+        }
+        self.unwatch_topic(connection, queue).await?;
+        self.take_known(&returned);
         self.take_known(&name);
         delete_queue(connection, &self.earlier_dead_letters(&queue.name)).await?;
         delete_queue(connection, &self.dead_letters(&queue.name)).await

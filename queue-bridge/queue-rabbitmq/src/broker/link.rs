@@ -7,19 +7,31 @@ use parking_lot::Mutex;
 use queue_backend::{BackendError, BackendKind};
 use queue_broker::limits::{BROKER_DEADLINE, RETRY_PAUSE};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
 use tokio::time::Instant;
+
+/// A connection is replaced after one run for this many of its channel numbers. Few runs meet more than one refusal.
+const CHANNELS_PER_RUN: u32 = 3;
 
 pub(super) struct Link {
     endpoints: Endpoints,
     name: &'static str,
     current: Mutex<Option<Arc<Connection>>>,
+    /// The calls of [`Link::run`] on the current connection.
+    run_count: AtomicU32,
     /// Held while connecting. Keeps the last failure, which those who waited get without trying again.
     connecting: tokio::sync::Mutex<Option<(Instant, String)>>,
 }
 
 impl Link {
     pub(super) fn new(endpoints: Endpoints, name: &'static str) -> Link {
-        Link { endpoints, name, current: Mutex::default(), connecting: tokio::sync::Mutex::default() }
+        Link {
+            endpoints,
+            name,
+            current: Mutex::default(),
+            run_count: AtomicU32::new(0),
+            connecting: tokio::sync::Mutex::default(),
+        }
     }
 
     pub(super) async fn connection(&self) -> Result<Arc<Connection>, BackendError> {
@@ -35,6 +47,7 @@ impl Link {
         }
         let connected = self.endpoints.connect(self.name).await;
         let connection = Arc::new(connected.inspect_err(|error| *failure = Some((Instant::now(), error.to_string())))?);
+        self.run_count.store(0, Ordering::Relaxed);
         *self.current.lock() = Some(connection.clone());
         Ok(connection)
     }
@@ -48,7 +61,7 @@ impl Link {
         self.current.lock().as_ref().is_some_and(|open| open.status().connected() && open.status().blocked())
     }
 
-    /// Stops using a connection that has gone silent. It closes when its last user is done.
+    /// Stops using a connection that has gone silent or is used up. It closes when its last user is done.
     pub(super) fn discard(&self, connection: &Arc<Connection>) {
         self.current.lock().take_if(|current| Arc::ptr_eq(current, connection));
     }
@@ -59,6 +72,11 @@ impl Link {
         work: impl AsyncFnOnce(&Connection) -> Result<T, RabbitError>,
     ) -> Result<T, BackendError> {
         let connection = self.connection().await?;
+        // Each refusal, such as that for a missing queue, costs the connection one of its channel numbers for good.
+        let runs_max = u32::from(connection.configuration().channel_max()) / CHANNELS_PER_RUN;
+        if self.run_count.fetch_add(1, Ordering::Relaxed) >= runs_max {
+            self.discard(&connection);
+        }
         let outcome = guarded(&connection, work(&connection)).await;
         if matches!(outcome, Err(RabbitError::Late { .. })) {
             self.discard(&connection);

@@ -8,7 +8,7 @@ use super::publisher::Frame;
 use super::stream::StreamReader;
 use crate::connection::{lost, within};
 use crate::error::RabbitError;
-use crate::topology::{declare_exchange, declare_stream};
+use crate::topology::{declare_exchange, declare_stream, open_channel};
 use async_trait::async_trait;
 use futures_util::StreamExt;
 use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicQosOptions, QueueBindOptions, QueueDeclareOptions};
@@ -59,7 +59,7 @@ impl Reader {
         let name = log.name(&broker.layout.context.installation);
         let connection = broker.endpoints.connect(&name).await?;
         let open = async {
-            let channel = within("open a channel", connection.create_channel()).await?;
+            let channel = open_channel(&connection).await?;
             let consumer = match log {
                 Log::Catalogue => {
                     declare_stream(&connection, &name, FieldTable::default()).await?;

@@ -9,7 +9,7 @@ use super::link::{Link, guarded};
 use crate::connection::{queued, within};
 use crate::error::{NOT_FOUND, PRECONDITION_FAILED, RabbitError};
 use crate::properties::{self, COPIES, ORDERING_KEY, ROUTING_KEY, message_properties, read_sequence};
-use crate::topology::verify_exchange;
+use crate::topology::{open_channel, verify_exchange};
 use basics::Clock;
 use lapin::options::{BasicPublishOptions, ConfirmSelectOptions};
 use lapin::types::ShortString;
@@ -124,7 +124,7 @@ impl Publisher {
             }
         }
         let open = async {
-            let channel = within("open a channel", connection.create_channel()).await?;
+            let channel = open_channel(&connection).await?;
             within("confirm publishes", channel.confirm_select(ConfirmSelectOptions::default())).await?;
             Ok(channel)
         };

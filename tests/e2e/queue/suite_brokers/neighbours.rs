@@ -1,15 +1,14 @@
 //! A broker with policies, operators and other users. Each case has a topic of its own name, which policies match.
 
 use crate::queue::deployment::{
-    Backend, Case, Client, Cluster, Replica, cases, metric, payloads, run_cases, start_replicas,
+    Backend, Case, Client, Cluster, Replica, cases, metric, neighbour, payloads, run_cases, start_replicas,
 };
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
-use std::process::Command;
 use std::thread::sleep;
 use std::time::Duration;
-use testkit::{eventually, real_input_dir};
-use tests::environment::{repository, series_seed};
+use testkit::eventually;
+use tests::environment::series_seed;
 
 const ON_BOTH: &[Case] = cases![
     copied_headers_give_neither_an_id_nor_an_expiry,
@@ -31,15 +30,18 @@ fn policies_and_neighbours_on_rabbitmq_lose_nothing_unnoticed() {
         ("drop-head", json!({ "max-length": 5, "overflow": "drop-head" })),
         ("length-limit", json!({ "max-length-bytes": 100 })),
         ("queue-expiry[.]billing", json!({ "expires": 8_000 })),
+        ("^an-alternate-exchange", json!({ "alternate-exchange": "leftovers" })),
     ];
     let policies = policies.map(|(pattern, definition)| {
-        json!({ "vhost": "/", "name": pattern, "pattern": pattern, "apply-to": "queues", "priority": 0, "definition": definition })
+        let target = if definition["alternate-exchange"].is_null() { "queues" } else { "exchanges" };
+        json!({ "vhost": "/", "name": pattern, "pattern": pattern, "apply-to": target, "priority": 0, "definition": definition })
     });
     let file = tempfile::Builder::new().suffix(".json").tempfile().unwrap();
     std::fs::write(&file, json!({ "policies": policies }).to_string()).unwrap();
     cluster.rabbitmq[0].control(&["import_definitions", file.path().to_str().unwrap()]).unwrap();
     let own: &[Case] = cases![
         restarts_lose_nothing_under_a_delivery_limit,
+        a_foreign_queue_keeps_its_keys_in_order_through_restarts,
         listing_keeps_dead_letters_under_a_delivery_limit,
         nothing_is_dropped_under_a_message_ttl,
         drop_head_makes_dead_letters,
@@ -48,6 +50,8 @@ fn policies_and_neighbours_on_rabbitmq_lose_nothing_unnoticed() {
         a_deleted_queue_is_reported,
         a_full_neighbour_makes_the_outcome_unknown,
         unrouted_messages_are_shown,
+        refusals_do_not_use_up_the_channels_of_a_connection,
+        an_alternate_exchange_gets_the_unrouted_messages,
         binding_keys_can_be_set_and_changed,
         a_priority_does_not_reorder_a_key,
         a_dead_letter_keeps_lists_and_tables,
@@ -62,6 +66,7 @@ fn settings_and_neighbours_on_kafka_lose_nothing_unnoticed() {
     let own: &[Case] = cases![
         compaction_is_counted,
         retention_is_counted,
+        every_compression_of_a_topic_is_read,
         small_messages_pass_a_low_size_limit,
         a_slow_key_stalls_only_its_partition,
         a_prepared_topic_keeps_all_dead_letters,
@@ -72,16 +77,6 @@ fn settings_and_neighbours_on_kafka_lose_nothing_unnoticed() {
         one_group_serves_two_topics,
     ];
     run_cases(&[own, ON_BOTH].concat(), &cluster, &start_replicas(&cluster.config(), 1));
-}
-
-/// Calls a method of neighbour.py.
-#[track_caller]
-pub(super) fn neighbour(client: &Client, method: &str, arguments: &Value) {
-    let mut command = Command::new(real_input_dir().join("queue-clients/venv/bin/python"));
-    command.arg(repository().join("tests/real-input/queue/clients/neighbour.py"));
-    let broker = if client.backend == Backend::Kafka { "kafka" } else { "rabbitmq" };
-    let output = command.args([broker, &client.servers, method, &arguments.to_string()]).output().unwrap();
-    assert!(output.status.success(), "{method}: {}", String::from_utf8_lossy(&output.stderr));
 }
 
 /// A count from `least` to twice that. `BROKER_SEED` chooses another.
@@ -231,6 +226,36 @@ fn restarts_lose_nothing_under_a_delivery_limit(client: &Client) {
     }
 }
 
+fn a_foreign_queue_keeps_its_keys_in_order_through_restarts(client: &Client) {
+    let count = some(30);
+    neighbour(
+        client,
+        "bind",
+        &json!([client.topic, "theirs", "#", { "x-queue-type": "quorum", "x-delivery-limit": 2 }]),
+    );
+    let config = json!({ "installation": "foreign", "prefetch": some(8) });
+    for round in 0..4 {
+        let (replica, other) = start_ready(client, config.clone());
+        if round == 0 {
+            other.subscribe(&json!({ "queue": "theirs" }));
+            other.publish_batch((0..count).map(|number| json!({ "data": number, "ordering_key": "k" })));
+        }
+        let first = other.take_one();
+        assert_eq!(first["data"], 0, "round {round}");
+        other.settle(&first, &json!({ "action": "release" }));
+        other.expect_counts([count as u64, 0, 0]);
+        replica.process.stop();
+    }
+    let (_replica, other) = start_ready(client, config);
+    for number in 0..count {
+        let message = other.take_one();
+        assert_eq!(message["data"], number);
+        assert_eq!(message["headers"], Value::Null);
+        other.ack(&[message]);
+    }
+    other.expect_counts([0, 0, 0]);
+}
+
 fn listing_keeps_dead_letters_under_a_delivery_limit(client: &Client) {
     let count = some(10);
     client.subscribe(&json!({}));
@@ -295,12 +320,32 @@ fn a_full_neighbour_makes_the_outcome_unknown(client: &Client) {
     client.take_one();
 }
 
+fn refusals_do_not_use_up_the_channels_of_a_connection(client: &Client) {
+    let channels_max = some(20);
+    let url = format!("amqp://{}/%2f?channel_max={channels_max}", client.servers);
+    let replica = Replica::start(&json!({ "url": url, "installation": "few-channels" }));
+    replica.wait_until_ready();
+    let other = Client::new(&[replica.address()], &client.topic);
+    other.subscribe(&json!({ "binding_keys": ["#"] }));
+    // Each count of the topic then looks for a queue that is missing.
+    neighbour(client, "delete_queue", &json!([format!("__outrigger-few-channels.unrouted.{}", client.topic)]));
+    for _ in 0..2 * channels_max {
+        other.call("GET", "", &Value::Null);
+    }
+}
+
 fn unrouted_messages_are_shown(client: &Client) {
     neighbour(client, "bind", &json!([client.topic, format!("{}.billing", client.topic), "order.*", {}]));
     client.subscribe(&json!({}));
     publish_numbers(client, some(25));
     let series = format!(r#"outrigger_queue_unrouted_messages{{tenant="default",topic="{}"}}"#, client.topic);
     expect_metric(client, &series, some(25));
+}
+
+fn an_alternate_exchange_gets_the_unrouted_messages(client: &Client) {
+    neighbour(client, "bind", &json!(["leftovers", "leftovers", "#", {}]));
+    client.publish(&[], "unrouted");
+    neighbour(client, "expect", &json!(["leftovers", "unrouted"]));
 }
 
 fn binding_keys_can_be_set_and_changed(client: &Client) {
@@ -376,6 +421,16 @@ fn retention_is_counted(client: &Client) {
     client.ack(&client.take(10));
     client.expect_counts([0, 0, 0]);
     expect_loss(client, "retention", some(50));
+}
+
+fn every_compression_of_a_topic_is_read(client: &Client) {
+    neighbour(client, "create", &json!([client.topic]));
+    for codec in ["gzip", "snappy", "lz4", "zstd"] {
+        let config = json!({ "compression.type": codec, "message.timestamp.type": "LogAppendTime" });
+        neighbour(client, "configure", &json!([client.topic, config]));
+        client.publish(&[], codec);
+        assert_eq!(client.take_one()["data"], codec);
+    }
 }
 
 fn small_messages_pass_a_low_size_limit(client: &Client) {

@@ -1,7 +1,6 @@
 //! The queue-bridge with exactly the permissions and topics that `outrigger queue requirements` prints.
 
-use super::neighbours::neighbour;
-use crate::queue::deployment::{Backend, Client, Replica, start_replicas};
+use crate::queue::deployment::{Backend, Client, Replica, neighbour, start_replicas};
 use serde_json::{Value, json};
 use std::fs;
 use std::process::Command;

@@ -13,6 +13,7 @@ import time
 import confluent_kafka
 import pika
 from confluent_kafka import admin
+from pika.adapters.utils.connection_workflow import AMQPConnectorException
 
 TIMEOUT = 60
 
@@ -23,7 +24,8 @@ def wait(futures):
 
 class RabbitMq:
     def __init__(self, address):
-        self.channel = pika.BlockingConnection(pika.URLParameters(f"amqp://{address}")).channel()
+        self.nodes = [pika.URLParameters(f"amqp://{node}") for node in address.split(",")]
+        self.channel = pika.BlockingConnection(self.nodes).channel()
         self.channel.confirm_delivery()
 
     def create(self, topic):
@@ -37,6 +39,26 @@ class RabbitMq:
     def recreate(self, topic):
         self.channel.exchange_delete(topic)
         self.bind(topic, f"{topic}.neighbour", "#", {})
+
+    def replace(self, topic, queue):
+        """Creates a topic anew, with a replicated queue for `follow`."""
+        self.channel.exchange_delete(topic)
+        self.bind(topic, queue, "#", {"x-queue-type": "quorum"})
+
+    def follow(self, _topic, queue):
+        """Prints payloads until it is killed."""
+        while True:
+            try:
+                channel = pika.BlockingConnection(self.nodes).channel()
+                for method, _, payload in channel.consume(queue):
+                    print(payload.decode(), flush=True)
+                    channel.basic_ack(method.delivery_tag)
+            except (pika.exceptions.AMQPError, AMQPConnectorException):
+                time.sleep(0.5)
+
+    def expect(self, queue, payload):
+        _, _, found = next(self.channel.consume(queue, inactivity_timeout=TIMEOUT))
+        assert found == payload.encode(), found
 
     def delete_queue(self, queue):
         self.channel.queue_delete(queue)
@@ -66,15 +88,29 @@ class Kafka:
         self.admin = admin.AdminClient(self.settings)
 
     def create(self, topic, partitions=1, config=None):
-        wait(self.admin.create_topics([admin.NewTopic(topic, partitions, 1, config=config or {})]))
+        replicas = len(self.settings["bootstrap.servers"].split(","))
+        wait(self.admin.create_topics([admin.NewTopic(topic, partitions, replicas, config=config or {})]))
 
-    def recreate(self, topic, config=None):
+    def recreate(self, topic, config=None, partitions=1):
         wait(self.admin.delete_topics([topic]))
         try:
-            self.create(topic, 1, config)
+            self.create(topic, partitions, config)
         except confluent_kafka.KafkaException as error:
             # The queue-bridge may be quicker.
             assert error.args[0].name() == "TOPIC_ALREADY_EXISTS", error
+
+    def replace(self, topic, _group):
+        self.recreate(topic, {"min.insync.replicas": "2"}, 4)
+
+    def follow(self, topic, group):
+        """Prints payloads until it is killed."""
+        settings = {"group.id": group, "auto.offset.reset": "earliest", "topic.metadata.refresh.interval.ms": 2000}
+        consumer = confluent_kafka.Consumer(self.settings | settings | {"session.timeout.ms": 10000})
+        consumer.subscribe([topic])
+        while True:
+            record = consumer.poll(1)
+            if record is not None and not record.error():
+                print(record.value().decode(), flush=True)
 
     def configure(self, topic, config):
         wait(self.admin.alter_configs([admin.ConfigResource("topic", topic, set_config=config)]))
