@@ -63,7 +63,7 @@ pub(super) fn pages(telemetry: &Telemetry) -> Vec<Page> {
         ("Statements", "/statements", "statements?".to_owned()),
         ("Metrics", "/label/__name__", "metrics?".to_owned()),
         ("Metrics, one query", "/query_range", format!("metrics?q={rate}")),
-        ("Alerts", "/alerts", "alerts?".to_owned()),
+        ("Alerts", "/rules", "alerts?".to_owned()),
         ("Ingestion", "/ingest", "ingest?".to_owned()),
     ];
     pages.into_iter().map(|(name, endpoint, target)| Page { name, endpoint, target }).collect()
