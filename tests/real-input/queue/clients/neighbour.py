@@ -100,7 +100,8 @@ class Kafka:
             assert error.args[0].name() == "TOPIC_ALREADY_EXISTS", error
 
     def replace(self, topic, _group):
-        self.recreate(topic, {"min.insync.replicas": "2"}, 4)
+        """Keeps the broker's number of partitions. With another, producers disagree for a while on the partition of a key."""
+        self.recreate(topic, {"min.insync.replicas": "2"}, -1)
 
     def follow(self, topic, group):
         """Prints payloads until it is killed."""
