@@ -167,8 +167,8 @@ impl Leaf {
     /// Where the entries of each record begin. A level is either that of an entry or, alone in its record, of an empty list.
     fn offsets(&self, records: usize) -> Result<OffsetBuffer<i32>, Unfamiliar> {
         let count = i32::try_from(self.count).map_err(|_| Unfamiliar)?;
-        if self.count == 0 && self.entries.len() == records && self.continues.count_set_bits() == 0 {
-            return Ok(OffsetBuffer::new_zeroed(records));
+        if self.count < records {
+            return sparse_offsets(&self.continues, &self.entries, records);
         }
         let mut offsets: Vec<i32> = Vec::with_capacity(records + 1);
         let mut empty_lists = 0;
@@ -183,4 +183,30 @@ impl Leaf {
         offsets.push(count);
         Ok(OffsetBuffer::new(ScalarBuffer::from(offsets)))
     }
+}
+
+/// Like [`Leaf::offsets`], for lists of which most are empty.
+fn sparse_offsets(
+    continues: &BooleanBuffer,
+    entries: &BooleanBuffer,
+    records: usize,
+) -> Result<OffsetBuffer<i32>, Unfamiliar> {
+    if continues.len() - continues.count_set_bits() != records || i32::try_from(entries.len()).is_err() {
+        return Err(Unfamiliar);
+    }
+    let mut offsets: Vec<i32> = Vec::with_capacity(records + 1);
+    let mut count = 0;
+    let mut continued = 0;
+    // Most records have no entry, so only the entries are visited.
+    for level in entries.set_indices() {
+        continued += usize::from(continues.value(level));
+        let record = level.checked_sub(continued).filter(|record| *record < records).ok_or(Unfamiliar)?;
+        offsets.resize(record + 1, count);
+        count += 1;
+    }
+    if continued != continues.len() - records {
+        return Err(Unfamiliar);
+    }
+    offsets.resize(records + 1, count);
+    Ok(OffsetBuffer::new(ScalarBuffer::from(offsets)))
 }
