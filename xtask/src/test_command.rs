@@ -3,7 +3,8 @@
 //! Always true:
 //! - a suite that was chosen and did not pass fails the command. The one exception is a suite that the machine cannot have,
 //!   such as one that needs a Docker engine, unless it was named. The last lines name every suite that did not run;
-//! - the choice is final before the first test starts, and so are the builds and installations;
+//! - the choice is final before the first test starts, and so are the builds and installations. With a time limit, though, a
+//!   suite that only the change has added does not start once its budget no longer fits;
 //! - every chosen suite runs, whatever an earlier one found, so one run shows all failures;
 //! - only one run uses a target folder at a time. A second one waits;
 //! - nothing waits for a person: programs are started without stdin.
@@ -33,6 +34,8 @@ pub(crate) use request::Request;
 struct Job {
     suite: &'static Suite,
     fingerprint: Fingerprint,
+    /// It is left to `--all` if it cannot start by then.
+    starts_by: Option<Instant>,
 }
 
 /// Runs the chosen suites.
@@ -74,6 +77,10 @@ pub(crate) fn run(request: &Request) -> Result<(), Failure> {
         // The test programs of a candidate are compiled only if it is chosen.
         build(&jobs, &sources)?;
         candidates = choose_further(&jobs, candidates, limit.saturating_sub(started.elapsed()), &mut report);
+        // On a slow machine, installations and suites exceed their budgets.
+        for job in &mut candidates {
+            job.starts_by = Some(started + limit.saturating_sub(job.suite.budget));
+        }
     }
     jobs.extend(install(candidates, request.form(), &mut installer, &mut report));
     jobs.sort_by_key(|job| job.suite.position());
@@ -130,7 +137,7 @@ fn admit(
         report.set(suite, Status::PassedEarlier(took));
         return Ok(None);
     }
-    Ok(Some(Job { suite, fingerprint }))
+    Ok(Some(Job { suite, fingerprint, starts_by: None }))
 }
 
 /// Installs what the jobs need, and returns those whose installation succeeded.
@@ -190,6 +197,9 @@ fn run_jobs(jobs: &[Job], runner: &Runner, request: &Request, report: &mut Repor
 
 fn run_job(job: &Job, runner: &Runner, request: &Request) -> (Status, Tally) {
     let suite = job.suite;
+    if job.starts_by.is_some_and(|latest| Instant::now() > latest) {
+        return (Status::LeftForAll, Tally::default());
+    }
     println!("\n== {}: {}", suite.name, suite.summary);
     let is_whole_short_form = request.filter.is_empty() && request.form() == Form::Short;
     let coverage = if is_whole_short_form { Coverage::ShortForm } else { Coverage::Other };
