@@ -51,7 +51,7 @@ pub struct MessageFields {
 /// Writes a payload as `data` or `data_base64`, as in CloudEvents.
 pub(crate) fn write_data<M: SerializeMap>(map: &mut M, message: &Message) -> Result<(), M::Error> {
     let payload = message.payload();
-    let text = std::str::from_utf8(&payload).ok();
+    let text = simdutf8::basic::from_utf8(&payload).ok();
     if let Some(text) = text
         && is_json(message.content_type())
         && let Ok(raw) = serde_json::from_str::<&RawValue>(text.trim())
@@ -80,6 +80,9 @@ impl Serialize for Base64<'_> {
 
 /// Tells whether a content type is JSON, whatever its parameters.
 pub(crate) fn is_json(content_type: &str) -> bool {
+    if content_type == "application/json" {
+        return true;
+    }
     let kind = content_type.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
     kind == "application/json" || kind == "text/json" || kind.ends_with("+json")
 }

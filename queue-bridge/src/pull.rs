@@ -2,15 +2,14 @@
 
 use crate::api_error::ApiError;
 use crate::api_state::ApiState;
-use crate::body;
 use crate::cloud_events::to_structured;
 use crate::consumers::ConsumerId;
 use crate::limits::{PULL_BYTES_MAX, PULL_MESSAGES, WAIT_MAX};
 use crate::message_json::{MessageBody, MessageFields};
 use crate::operations::{Routes, WRITE_ERRORS, on_subscription};
-use crate::responses;
 use crate::settle::{ResultBody, SettlePlan, Settlement};
 use crate::target::Target;
+use crate::{body, responses};
 use axum::extract::{Request, State};
 use axum::response::Response;
 use basics::{ErrorClass, ignore_error};
@@ -18,10 +17,11 @@ use http::Method;
 use queue_backend::Pull;
 use queue_engine::{Action, BatchReceipt, Delivery, PullRequest};
 use schemars::JsonSchema;
-use serde::ser::SerializeSeq;
+use serde::ser::{Error as _, SerializeSeq};
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Map, Value};
 use service::{Caller, Scope};
+use std::fmt::Write as _;
 use std::time::Duration;
 
 /// About what a delivery's receipt, times and field names add to its message.
@@ -77,14 +77,14 @@ struct DeliveryList {
 #[derive(Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Delivery")]
 #[expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
-pub struct DeliveryBody<M = MessageFields, E = Map<String, Value>> {
+pub struct DeliveryBody<M = MessageFields, E = Map<String, Value>, T = String> {
     /// The receipt to settle the message with.
-    pub receipt: String,
+    pub receipt: T,
     /// The delivery attempt, starting at 1.
     pub attempt: u32,
     /// No other consumer gets the message before this time.
     #[schemars(extend("format" = "date-time"))]
-    pub lease_until: String,
+    pub lease_until: T,
     #[serde(flatten)]
     pub message: Option<M>,
     /// A CloudEvent in structured form.
@@ -95,12 +95,22 @@ pub struct DeliveryBody<M = MessageFields, E = Map<String, Value>> {
 impl Serialize for DeliveryList {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut list = serializer.serialize_seq(Some(self.deliveries.len()))?;
+        let mut receipt = String::new();
+        // The leases of one pull usually end together.
+        let mut lease_until = None;
+        let mut lease_text = String::new();
         for delivery in &self.deliveries {
+            receipt.clear();
+            write!(receipt, "{}", delivery.receipt).map_err(S::Error::custom)?;
+            if lease_until != Some(delivery.lease_until) {
+                lease_until = Some(delivery.lease_until);
+                lease_text = delivery.lease_until.to_string();
+            }
             let message = &delivery.message;
             list.serialize_element(&DeliveryBody {
-                receipt: delivery.receipt.to_string(),
+                receipt: &receipt,
                 attempt: delivery.attempt,
-                lease_until: delivery.lease_until.to_string(),
+                lease_until: &lease_text,
                 message: (self.format == Format::Plain).then_some(MessageBody(message)),
                 event: (self.format == Format::CloudEvents).then(|| to_structured(message, &self.topic)),
             })?;

@@ -37,6 +37,8 @@ pub struct QueueCounts {
     pub waiting: u64,
     /// Dead letters.
     pub dead: u64,
+    /// Whether messages wait in a queue of ours that a policy may delete while it has no consumer.
+    pub needs_consumer: bool,
 }
 
 /// A sequence of small records that every replica reads.

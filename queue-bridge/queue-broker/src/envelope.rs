@@ -156,8 +156,13 @@ impl Envelope {
 
     /// Takes the envelope out of the headers. A value that cannot be read counts as absent, and the sequence as 0.
     pub fn take_from(headers: &mut Vec<(String, HeaderValue)>) -> Envelope {
-        let internal: Vec<_> = headers.extract_if(.., |(name, _)| Envelope::is_own_header(name)).collect();
-        let text = |wanted: &str| internal.iter().find(|(name, _)| name == wanted)?.1.text();
+        let envelope = Envelope::from_headers(headers);
+        headers.retain(|(name, _)| !Envelope::is_own_header(name));
+        envelope
+    }
+
+    fn from_headers(headers: &[(String, HeaderValue)]) -> Envelope {
+        let text = |wanted: &str| headers.iter().find(|(name, _)| name == wanted)?.1.text();
         let time = |name: &str| Timestamp::parse_rfc3339(text(name)?);
         let reason =
             text(DEAD_REASON).and_then(|name| DeadReason::ALL.into_iter().find(|reason| reason.name() == name));

@@ -66,6 +66,7 @@ struct State {
     /// The last pull, on the steady clock.
     used_at: Duration,
     is_kept_while_idle: bool,
+    is_used: bool,
 }
 
 impl Session {
@@ -80,7 +81,14 @@ impl Session {
             queue,
             consumer,
             context,
-            state: Mutex::new(State { window, memory, is_out_of_memory: false, used_at, is_kept_while_idle: false }),
+            state: Mutex::new(State {
+                window,
+                memory,
+                is_out_of_memory: false,
+                used_at,
+                is_kept_while_idle: false,
+                is_used: false,
+            }),
             phase: watch::Sender::new(Phase::Opening),
             closing: Shutdown::new(),
             ready: Arc::default(),
@@ -212,9 +220,21 @@ impl Session {
         read(&self.state.lock().window, self.context.now())
     }
 
+    /// Tells whether it has had a pull or a settlement.
+    pub fn is_used(&self) -> bool {
+        self.state.lock().is_used
+    }
+
+    /// Notes a settlement. Only pulls keep a session from becoming idle.
+    pub(crate) fn mark_used(&self) {
+        self.state.lock().is_used = true;
+    }
+
     /// Notes a pull.
     pub(crate) fn touch(&self) {
-        self.state.lock().used_at = self.context.clock.monotonic();
+        let mut state = self.state.lock();
+        state.used_at = self.context.clock.monotonic();
+        state.is_used = true;
     }
 
     /// Tells whether it has had no pull for long, and loses nothing by closing.

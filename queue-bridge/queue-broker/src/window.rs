@@ -12,12 +12,13 @@ use crate::leases::{InheritedLeases, Lease, fingerprint};
 use crate::limits::{MOVE_ATTEMPTS_MAX, REFUSED_PAUSE_MAX, REFUSED_PAUSE_MIN, RETRY_PAUSE};
 use crate::queue::{Destination, Queue};
 use basics::Timestamp;
+use hashbrown::HashMap;
 use queue_engine::limits::{MESSAGE_BYTES_MAX, PULL_MESSAGES_MAX};
 use queue_engine::{
     Action, DeadReason, Delivery, KeyOrdering, Message, PageSize, PullRequest, Receipt, SubscriptionCounts,
     SubscriptionSettings, UnsettledMessage,
 };
-use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
 /// The memory of a held message beyond its bytes.
@@ -97,7 +98,7 @@ pub(crate) struct Window {
     queue: Queue,
     pub(crate) settings: SubscriptionSettings,
     pub(crate) counts: SubscriptionCounts,
-    held: BTreeMap<u64, HeldMessage>,
+    held: HashMap<u64, Box<HeldMessage>>,
     /// The messages that a pull can begin with.
     ready: BTreeSet<u64>,
     /// When leases and pauses end.
@@ -120,7 +121,7 @@ impl Window {
             queue,
             settings,
             counts: SubscriptionCounts::default(),
-            held: BTreeMap::new(),
+            held: HashMap::new(),
             ready: BTreeSet::new(),
             timers: BTreeSet::new(),
             leaving: BTreeSet::new(),
@@ -188,7 +189,7 @@ impl Window {
             (None, Some(lease)) => self.continue_lease(tag, &mut held, &lease, now),
             (None, None) => State::Ready,
         };
-        self.held.insert(tag, held);
+        self.held.insert(tag, Box::new(held));
         self.set(tag, state);
     }
 
@@ -221,7 +222,7 @@ impl Window {
     /// What the next session needs to continue the leases, pauses and attempts of this one.
     pub(crate) fn leases(&self, now: Now) -> Vec<Lease> {
         let mut leases = Vec::new();
-        for held in self.held.values().filter(|held| held.deliveries > 0) {
+        for held in self.in_order().filter(|held| held.deliveries > 0) {
             let (until, receipt) = match held.state {
                 State::Leased { until } => (until, held.receipt),
                 State::LeaseEnded => (now.steady, held.receipt),
@@ -244,7 +245,7 @@ impl Window {
     pub(crate) fn pull(&mut self, request: PullRequest, now: Now) -> Vec<Delivery> {
         self.end_timers(now);
         let lease = request.lease.unwrap_or(self.settings.lease);
-        let mut deliveries = Vec::new();
+        let mut deliveries = Vec::with_capacity(self.ready.len().min(request.messages_max));
         let mut bytes = 0;
         let mut next_of_run = None;
         // The byte limit is tested before a message is added and never for the first, so a large one is still
@@ -366,7 +367,7 @@ impl Window {
     /// Chooses the destination and envelope for the copy of a held message.
     fn plan_republish(&self, now: Now, tag: u64) -> Option<Republish> {
         let held = self.held.get(&tag)?;
-        let HeldMessage { message, envelope, .. } = held;
+        let HeldMessage { message, envelope, .. } = held.as_ref();
         // A message of a delay step continues to its destination. Any other goes to this subscription's dead
         // letters or its own queue, never to the topic, whose other subscriptions would get it twice.
         let destination = match (&envelope.dead, &envelope.delayed) {
@@ -410,8 +411,9 @@ impl Window {
     pub(crate) fn expire(&mut self, now: Now) {
         self.end_timers(now);
         self.inherited.remove_obsolete(now.wall);
-        let tags: Vec<u64> =
+        let mut tags: Vec<u64> =
             self.held.iter().filter(|(_, held)| should_expire(held, now)).map(|(tag, _)| *tag).collect();
+        tags.sort_unstable();
         self.counts.expired += tags.len() as u64;
         for tag in tags {
             self.remove(tag);
@@ -471,8 +473,7 @@ impl Window {
     /// Its first messages.
     pub(crate) fn peek(&self, limit: PageSize, now: Now) -> Vec<UnsettledMessage> {
         let mut bytes = 0;
-        self.held
-            .values()
+        self.in_order()
             .take(limit.messages)
             .take_while(|held| {
                 let is_below = bytes < limit.bytes;
@@ -485,6 +486,13 @@ impl Window {
                 attempts: held.envelope.attempts,
             })
             .collect()
+    }
+
+    /// Its messages in the order of their arrival.
+    fn in_order(&self) -> impl Iterator<Item = &HeldMessage> {
+        let mut all = Vec::from_iter(&self.held);
+        all.sort_unstable_by_key(|(tag, _)| **tag);
+        all.into_iter().map(|(_, held)| held.as_ref())
     }
 
     /// When its oldest message was published.

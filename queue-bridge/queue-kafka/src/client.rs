@@ -44,6 +44,7 @@ pub(crate) struct Kafka {
     audits: Mutex<HashMap<String, (u32, SharedAudit)>>,
     /// The positions of the running sessions, by their queues.
     running: Mutex<HashMap<String, Weak<Mutex<offsets::Positions>>>>,
+    known_commits: Mutex<HashMap<String, offsets::KnownCommits>>,
     dead_indexes: Mutex<HashMap<String, Arc<Mutex<dead_letters::Index>>>>,
 }
 
@@ -58,6 +59,7 @@ impl Kafka {
             topics,
             audits: Mutex::default(),
             running: Mutex::default(),
+            known_commits: Mutex::default(),
             dead_indexes: Mutex::default(),
         })
     }
@@ -170,13 +172,15 @@ impl Broker for Kafka {
     }
 
     async fn seek(&self, queue: &Queue, to: TopicPosition) -> Result<(), BackendError> {
-        offsets::seek(self, queue, to).await
+        let outcome = offsets::seek(self, queue, to).await;
+        self.known_commits.lock().remove(&queue.name);
+        outcome
     }
 
     async fn counts(&self, queue: &Queue) -> Result<QueueCounts, BackendError> {
         let waiting = offsets::waiting(self, queue).await?;
         let dead = if queue.topic.is_some() { dead_letters::refresh(self, queue).await?.lock().len() } else { 0 };
-        Ok(QueueCounts { waiting, dead })
+        Ok(QueueCounts { waiting, dead, needs_consumer: false })
     }
 
     async fn publish(&self, to: &Destination, messages: &[OutgoingMessage<'_>]) -> Vec<Result<(), BackendError>> {

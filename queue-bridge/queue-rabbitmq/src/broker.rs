@@ -239,8 +239,10 @@ impl Broker for RabbitMq {
         if let Some(topic) = &queue.topic {
             counts.dead = DeadLetters::for_queue(self, queue).await?.count(self).await?;
             counts.waiting = if queue.takes_backlog { self.topic_size(topic).await? } else { 0 };
-            counts.waiting +=
+            let returned =
                 self.admin.run(async |connection| self.layout.count_returned(connection, queue).await).await?;
+            counts.waiting += returned;
+            counts.needs_consumer = returned > 0;
         }
         counts.waiting += self.admin.run(async |connection| self.layout.count(connection, &name).await).await?;
         Ok(counts)

@@ -6,7 +6,7 @@
 
 mod neighbours;
 
-use super::deployment::{Backend, Client, Cluster, Replica, metric};
+use super::deployment::{Backend, Client, Cluster, Replica, metric, neighbour};
 use neighbours::Neighbours;
 use parking_lot::{Mutex, RwLock};
 use rustix::process::Signal;
@@ -169,6 +169,22 @@ fn check(cluster: Cluster) {
         println!("{confirmed} confirmed, {processed} processed, {} dead letters", dead.len());
         assert!(dead.len() < confirmed / 20, "too little was processed to prove anything");
     });
+    if fleet.cluster.backend == Backend::Kafka {
+        check_too_few_replicas(&mut fleet.cluster, &second);
+    }
+}
+
+/// A topic whose `min.insync.replicas` is not met must confirm nothing.
+fn check_too_few_replicas(cluster: &mut Cluster, replica: &Replica) {
+    let client =
+        Client { backend: Backend::Kafka, servers: cluster.servers(), ..Client::new(&[replica.address()], "strict") };
+    neighbour(&client, "create", &json!([client.topic, 1, { "min.insync.replicas": "3" }]));
+    eventually("three replicas confirm", || client.request("POST", "/messages", &[], b"first").status == 201);
+    cluster.kill(0);
+    // The first publish only waits until the cluster notices the dead node.
+    for _ in 0..2 {
+        assert_eq!(client.request("POST", "/messages", &[], b"later").status, 504);
+    }
 }
 
 impl Fleet {

@@ -54,6 +54,11 @@ impl Counts {
         self.topics.entry(name.to_owned()).or_default()
     }
 
+    /// Whether the last count found messages that only a consumer protects.
+    pub(super) fn needs_consumer(&self, queue: &str) -> bool {
+        self.queues.get(queue).is_some_and(|stats| stats.at_broker.needs_consumer)
+    }
+
     pub(super) fn note_end(&mut self, session: &Session) {
         let stats = self.queues.entry(session.queue().name.clone()).or_default();
         session.read(|window, _| {

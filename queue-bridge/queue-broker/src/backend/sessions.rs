@@ -112,6 +112,7 @@ impl BrokerBackend {
             return Ok(None);
         }
         let session = self.ensure_session(subscription).await?;
+        session.mark_used();
         if self.wait_until_open(&session).await? { Ok(Some(session)) } else { Err(BackendError::NotOwner) }
     }
 
@@ -343,7 +344,8 @@ impl BrokerBackend {
         // Only a consumer keeps a policy from deleting an unused queue.
         for subscription in self.owned_subscriptions() {
             let queue = &subscription.queue;
-            if queue.is_managed
+            let needs_consumer = queue.is_managed || self.counts.lock().needs_consumer(&queue.name);
+            if needs_consumer
                 && self.session(&queue.name).is_none()
                 && self.is_connected()
                 && let Ok(_guard) = self.mutex(&queue.name).try_lock_owned()

@@ -1,7 +1,9 @@
 //! A broker in memory, whose publishes and connections fail on demand.
 
-use crate::{Broker, DeadLetterScan, Destination, Log, LogReader, LogRecord, OutgoingMessage};
-use crate::{Check, Installation, Queue, QueueCounts, ReceivedMessage, Session, Workload};
+use crate::{
+    Broker, Check, DeadLetterScan, Destination, Installation, Log, LogReader, LogRecord, OutgoingMessage, Queue,
+    QueueCounts, ReceivedMessage, Session, Workload,
+};
 use async_trait::async_trait;
 use parking_lot::Mutex;
 use queue_backend::{BackendError, BackendKind};
@@ -199,7 +201,7 @@ impl Broker for SimulatedBroker {
         let state = self.state.lock();
         let Some(stored) = state.queues.get(&queue.name) else { return Ok(QueueCounts::default()) };
         let waiting = stored.messages.len().saturating_sub(stored.fetched_count.unwrap_or(0));
-        Ok(QueueCounts { waiting: waiting as u64, dead: stored.dead_letters.len() as u64 })
+        Ok(QueueCounts { waiting: waiting as u64, dead: stored.dead_letters.len() as u64, needs_consumer: false })
     }
 
     async fn publish(&self, to: &Destination, messages: &[OutgoingMessage<'_>]) -> Vec<Result<(), BackendError>> {

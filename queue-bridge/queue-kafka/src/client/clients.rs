@@ -46,7 +46,7 @@ const CONSUMER_DEFAULTS: [(&str, &str); 6] = [
     ("max.partition.fetch.bytes", "262144"),
     ("fetch.max.bytes", MESSAGE_BYTES_MAX),
     ("fetch.queue.backoff.ms", "2"),
-    ("fetch.wait.max.ms", "250"),
+    ("fetch.wait.max.ms", "500"),
 ];
 /// With `group.protocol: consumer`, these are settings of the broker, and librdkafka refuses them.
 const CLASSIC_GROUP_DEFAULTS: [(&str, &str); 2] = [

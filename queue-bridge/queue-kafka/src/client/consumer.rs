@@ -13,7 +13,7 @@ use crate::layout::Purpose;
 use crate::progress::FetchAction;
 use crate::shares::{Demand, Load, Shares};
 use basics::ignore_error;
-use futures_util::FutureExt;
+use futures_util::{FutureExt, StreamExt};
 use parking_lot::Mutex;
 use queue_backend::BackendError;
 use queue_broker::limits::{BATCH_MESSAGES, BROKER_DEADLINE};
@@ -31,7 +31,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
-use tokio::time::{Instant, MissedTickBehavior};
+use tokio::time::{Instant, MissedTickBehavior, sleep_until};
 
 /// How often settlements are committed. A replica that dies has those of this time delivered again.
 /// A shorter interval sends more commits to the group's coordinator.
@@ -119,7 +119,7 @@ struct Feed<'f> {
     session: &'f Session,
     consumer: &'f Arc<StreamConsumer<Member>>,
     /// By their tags.
-    held: HashMap<u64, HeldRecord>,
+    held: hashbrown::HashMap<u64, HeldRecord>,
     shares: Shares,
     /// The partition of the last record, which is usually that of the next.
     last_index: usize,
@@ -164,7 +164,7 @@ async fn run_member(kafka: &Kafka, session: &Session) -> Result<bool, BackendErr
         kafka,
         session,
         consumer: &consumer,
-        held: HashMap::new(),
+        held: hashbrown::HashMap::new(),
         shares: Shares::new(Load { count: session.prefetch().into(), bytes: session.bytes_max() }),
         last_index: 0,
         topic_ids: HashMap::new(),
@@ -212,15 +212,21 @@ impl Feed<'_> {
                 biased;
                 () = member.changed.notified() => self.follow_group().await?,
                 () = session.acks_due() => self.acknowledge(),
-                _ = ticks.tick() => self.commit(),
-                _ = reviews.tick() => {
+                _ = ticks.tick(), if self.may_need_commit() => self.commit(),
+                _ = reviews.tick(), if !self.held.is_empty() => {
                     self.pause_partitions().map_err(|error| self.kafka.clients.failed(&error))?;
-                    self.check_topics(IDLE_CHECK_INTERVAL).await?;
+                }
+                () = sleep_until(self.checked_at + IDLE_CHECK_INTERVAL), if !self.topic_ids.is_empty() => {
+                    self.check_topics(Duration::ZERO).await?;
                 }
                 first = consumer.recv(), if capacity.is_some() || self.shares.are_all_paused() => {
                     // Polling runs the callbacks.
                     self.follow_group().await?;
                     self.check_topics(BUSY_CHECK_INTERVAL).await?;
+                    // Consumers get a whole interval before their partitions can count as slow.
+                    if self.held.is_empty() {
+                        reviews.reset();
+                    }
                     self.deliver(first, capacity.unwrap_or_default())?;
                 }
             }
@@ -332,6 +338,7 @@ impl Feed<'_> {
         let mut bytes = 0;
         let mut next = Some(first);
         let mut step_count = 0;
+        let mut records = consumer.stream();
         while let Some(polled) = next.take() {
             match polled {
                 Ok(record) => {
@@ -348,7 +355,7 @@ impl Feed<'_> {
                 && step_count < capacity.count.min(BATCH_MESSAGES.into())
                 && bytes < capacity.bytes.min(basics::MIB)
             {
-                next = consumer.recv().now_or_never();
+                next = records.next().now_or_never().flatten();
             }
         }
         // The session opens with its first messages, or when all partitions are read to their ends. The messages are
@@ -428,6 +435,14 @@ impl Feed<'_> {
             self.shares.settle(record.partition_index, record.bytes);
         }
         member.is_dirty.fetch_or(!tags.is_empty(), Ordering::Relaxed);
+    }
+
+    /// An idle member has nothing to commit, and needs no timer for that.
+    fn may_need_commit(&self) -> bool {
+        // A commit that fails sets the flag before it finishes.
+        self.has_reached_end
+            || self.committing.as_ref().is_some_and(|last| !last.is_finished())
+            || self.consumer.context().is_dirty.load(Ordering::Relaxed)
     }
 
     fn commit(&mut self) {

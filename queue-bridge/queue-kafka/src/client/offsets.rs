@@ -15,10 +15,29 @@ use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 use rdkafka::{Offset, TopicPartitionList};
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// The progress in each partition.
 pub(super) type Positions = Vec<(KafkaPartition, Progress)>;
+
+/// How long the depth of a subscription without a session can miss that another program has set its group back.
+const COMMITS_AGE_MAX: Duration = Duration::from_secs(300);
+
+/// What a group had committed when it was last read.
+pub(super) struct KnownCommits {
+    positions: Positions,
+    generation: u32,
+    read_at: Instant,
+}
+
+impl KnownCommits {
+    fn is_at_end(&self, watermarks: &Watermarks) -> bool {
+        let ends = self.positions.iter().filter(|(partition, progress)| {
+            watermarks.get(partition).is_some_and(|(_, high)| *high == progress.next().unwrap_or(0))
+        });
+        self.read_at.elapsed() < COMMITS_AGE_MAX && ends.count() == watermarks.len()
+    }
+}
 
 fn partition_list<'p>(
     partitions: impl Iterator<Item = (&'p KafkaPartition, Offset)>,
@@ -117,8 +136,7 @@ pub(super) async fn waiting(kafka: &Kafka, queue: &Queue) -> Result<u64, Backend
     let mut positions = running.map(|positions| positions.lock().clone()).unwrap_or_default();
     // A session that shares its group with native consumers knows only some partitions.
     if positions.len() != watermarks.len() {
-        let consumer = kafka.clients.consumer(&kafka.installation().source(queue), kafka.clients.reporter.clone())?;
-        positions = committed(&kafka.clients, &consumer, watermarks.keys().cloned().collect()).await?;
+        positions = group_positions(kafka, queue, &watermarks).await?;
     }
     let mut total = 0;
     for (partition, progress) in &mut positions {
@@ -130,6 +148,23 @@ pub(super) async fn waiting(kafka: &Kafka, queue: &Queue) -> Result<u64, Backend
         total += progress.waiting(low, high);
     }
     Ok(total)
+}
+
+/// Reads the commits of a group. That takes a new client, so it is skipped while the group is known to be at its end.
+async fn group_positions(kafka: &Kafka, queue: &Queue, watermarks: &Watermarks) -> Result<Positions, BackendError> {
+    if let Some(known) = kafka.known_commits.lock().get(&queue.name)
+        && known.generation == queue.generation
+        && known.is_at_end(watermarks)
+    {
+        return Ok(known.positions.clone());
+    }
+    let consumer = kafka.clients.consumer(&kafka.installation().source(queue), kafka.clients.reporter.clone())?;
+    let positions = committed(&kafka.clients, &consumer, watermarks.keys().cloned().collect()).await?;
+    let known = KnownCommits { positions: positions.clone(), generation: queue.generation, read_at: Instant::now() };
+    let mut all = kafka.known_commits.lock();
+    all.retain(|_, other| other.read_at.elapsed() < COMMITS_AGE_MAX);
+    all.insert(queue.name.clone(), known);
+    Ok(positions)
 }
 
 /// Reads the ids of the existing topics of a queue, and reports a topic that was deleted.

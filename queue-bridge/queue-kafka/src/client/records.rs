@@ -253,5 +253,8 @@ pub(super) fn received(tag: u64, record: &BorrowedMessage<'_>, purpose: Purpose)
 /// Removes the first text header with this name and returns its value.
 fn take_text_header(headers: &mut Vec<(String, HeaderValue)>, wanted: &str) -> Option<String> {
     let index = headers.iter().position(|(name, value)| name == wanted && value.text().is_some())?;
-    headers.remove(index).1.text().map(str::to_owned)
+    match headers.remove(index).1 {
+        HeaderValue::Text(text) => Some(text),
+        HeaderValue::Bytes(_) | HeaderValue::Amqp { .. } => None,
+    }
 }

@@ -38,6 +38,11 @@ impl Kafka {
         for (topic, severity) in &workload.published {
             let outcome = self.check_topic(topic, &[WRITE, DESCRIBE_CONFIGS]).await;
             checks.push(Check::new(format!("publishing to {topic}"), *severity, outcome));
+            if !workload.consumed_topics().into_iter().any(|consumed| consumed == topic)
+                && let Ok(rules) = self.topics.rules(topic, RULES_AGE_MAX).await
+            {
+                checks.extend(warning(topic, durability_risk(&rules)));
+            }
         }
         let mut message_bytes_max = 0;
         for topic in workload.consumed_topics() {

@@ -29,7 +29,7 @@ use queue_broker::{Destination, Envelope, OutgoingMessage, Session};
 use queue_engine::{DeadReason, HeaderValue, NewMessage};
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep_until, timeout};
 
 /// How often the queue of unrouted messages is counted until it is empty.
 /// The subscription's own queue is not consumed until then, so a longer interval delays its messages.
@@ -39,6 +39,17 @@ const STARVED_AFTER: Duration = Duration::from_secs(2);
 /// A message that has returned to its queue this often is replaced by a copy. A single deployment then copies nothing. Under
 /// a delivery limit of 1, the message becomes a dead letter instead.
 const RENEWAL_COUNT: i64 = 2;
+
+/// How long an acknowledgement waits for those of earlier messages. Consumers settle their batches in any order, and only
+/// without a gap does one frame acknowledge them all.
+const GAP_WAIT: Duration = Duration::from_millis(10);
+
+/// Which of the settled messages to acknowledge at the broker.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Flush {
+    UpToGap,
+    All,
+}
 
 /// The state of one connection.
 struct Feed<'s> {
@@ -54,6 +65,9 @@ struct Feed<'s> {
     highest_tag: u64,
     /// All tags up to the highest that are not acknowledged, whether or not they have been read.
     unacknowledged: BTreeSet<u64>,
+    /// Settled tags above the oldest unsettled one, and when they are due.
+    deferred_acks: Vec<u64>,
+    flush_at: Instant,
     /// The last is that of its own queue, after any with older messages. They must outlive the connection: dropping one cancels it.
     consumers: Vec<Consumer>,
     /// Whether deliveries are being dropped, and whether one of those had an ordering key.
@@ -97,6 +111,8 @@ pub(super) async fn run(broker: &RabbitMq, session: &Session) -> Result<(), Back
             tag_base,
             highest_tag: 0,
             unacknowledged,
+            deferred_acks: Vec::new(),
+            flush_at: Instant::now(),
             consumers,
             dropped: None,
             dropped_tags: Vec::new(),
@@ -162,10 +178,17 @@ impl Feed<'_> {
             // acknowledgements are sent before the connection closes, or their messages would be delivered again.
             tokio::select! {
                 biased;
-                () = session.closed() => return self.acknowledge(connection, &channel).await.map(|()| None),
-                () = session.acks_due() => self.acknowledge(connection, &channel).await?,
+                () = session.closed() => return self.acknowledge(connection, &channel, Flush::All).await.map(|()| None),
+                () = session.acks_due() => self.acknowledge(connection, &channel, Flush::UpToGap).await?,
+                () = sleep_until(self.flush_at), if !self.deferred_acks.is_empty() => {
+                    self.acknowledge(connection, &channel, Flush::All).await?;
+                }
                 batch = next_batch(&mut self.consumers) => self.take(batch?, connection, &channel).await?,
                 _ = backlog_check.tick(), if queues.len() > 1 => {
+                    // A session that only guards returned messages leaves another program's queue to its consumers.
+                    if queues.len() == 2 && !session.queue().is_managed && !session.is_used() {
+                        continue;
+                    }
                     let found = guarded(connection, look_up(connection, &queues[0])).await?;
                     // A replica that hangs still holds messages, which the count leaves out.
                     let is_fetched = found.is_none_or(|found| found.message_count() == 0 && found.consumer_count() <= 1);
@@ -183,7 +206,7 @@ impl Feed<'_> {
                 error = &mut lost => return Err(error),
             }
             if let Some(next) = self.next_prefetch() {
-                return self.acknowledge(connection, &channel).await.map(|()| Some(next));
+                return self.acknowledge(connection, &channel, Flush::All).await.map(|()| Some(next));
             }
         }
     }
@@ -230,7 +253,7 @@ impl Feed<'_> {
     ) -> Result<(), RabbitError> {
         let planned = self.deliver(batch);
         self.publish_copies(&planned).await;
-        self.acknowledge(connection, channel).await
+        self.acknowledge(connection, channel, if planned.is_empty() { Flush::UpToGap } else { Flush::All }).await
     }
 
     /// Hands deliveries to the session, and returns those that need a copy.
@@ -366,18 +389,32 @@ impl Feed<'_> {
         }
     }
 
-    async fn acknowledge(&mut self, connection: &Connection, channel: &Channel) -> Result<(), RabbitError> {
+    async fn acknowledge(
+        &mut self,
+        connection: &Connection,
+        channel: &Channel,
+        flush: Flush,
+    ) -> Result<(), RabbitError> {
         let tags = self.session.take_acks().into_iter().filter_map(|tag| tag.checked_sub(self.tag_base));
         let mut tags = self.copies.take_acks(tags);
         // RabbitMQ closes the channel at a tag that it does not know, so only this connection's open tags are sent.
         tags.retain(|tag| self.unacknowledged.remove(tag));
-        if tags.is_empty() {
+        if tags.is_empty() && flush == Flush::UpToGap {
             return Ok(());
         }
+        if self.deferred_acks.is_empty() {
+            self.flush_at = Instant::now() + GAP_WAIT;
+        }
+        tags.append(&mut self.deferred_acks);
         tags.sort_unstable();
         // One cumulative frame acknowledges all tags below the oldest unsettled one. Each tag above it needs its own
         // frame.
         let below = tags.partition_point(|tag| self.unacknowledged.first().is_none_or(|open| tag < open));
+        // Deferred tags still use up the prefetch, so a slow message must not leave the broker without room.
+        let has_room = 2 * (tags.len() - below) <= usize::from(self.prefetch) && self.prefetch >= BATCH_MESSAGES;
+        if flush == Flush::UpToGap && has_room && Instant::now() < self.flush_at {
+            self.deferred_acks = tags.split_off(below);
+        }
         let acks: Vec<_> = tags
             .iter()
             .enumerate()

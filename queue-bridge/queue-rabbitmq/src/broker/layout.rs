@@ -280,14 +280,28 @@ impl Layout {
         if previous == Some(Watch::Refused) || (previous.is_some() && has_exchange(connection, &name).await?) {
             return Ok(());
         }
-        if self.watches.lock().remove(&key).is_some() && previous.is_some() {
+        let marker = self.watch_marker(queue);
+        let is_replaced = match previous {
+            Some(_) => self.watches.lock().remove(&key).is_some(),
+            None if !has_exchange(connection, &marker).await? => false,
+            None if has_exchange(connection, &name).await? => {
+                self.watches.lock().insert(key, Watch::Active);
+                return Ok(());
+            }
+            None => true,
+        };
+        if is_replaced {
             self.context.losses.report(&queue.name, LossReason::Deleted, 0);
+            delete_exchange(connection, &marker).await?;
         }
         let watch = match self.declare_dependent(connection, &name, topic).await {
             Err(error) if error.reply_code() == Some(ACCESS_REFUSED) => Watch::Refused,
             Err(error) if error.reply_code() == Some(NOT_FOUND) => return Ok(()),
             declared => declared.map(|()| Watch::Active)?,
         };
+        if watch == Watch::Active {
+            declare_exchange(connection, &marker, ExchangeKind::Fanout).await?;
+        }
         self.watches.lock().insert(key, watch);
         Ok(())
     }
@@ -296,11 +310,17 @@ impl Layout {
     pub(super) async fn unwatch_topic(&self, connection: &Connection, queue: &Queue) -> Result<(), RabbitError> {
         let name = self.watcher(queue);
         self.watches.lock().remove(&(name.clone(), queue.generation));
+        delete_exchange(connection, &self.watch_marker(queue)).await?;
         delete_exchange(connection, &name).await
     }
 
     fn watcher(&self, queue: &Queue) -> String {
         self.context.installation.internal("watcher", &queue.name)
+    }
+
+    /// An exchange that outlasts the topic. It tells the next owner that a missing watcher once existed.
+    fn watch_marker(&self, queue: &Queue) -> String {
+        self.context.installation.internal("watched", &queue.name)
     }
 
     /// Declares an exchange that the broker deletes together with a topic.

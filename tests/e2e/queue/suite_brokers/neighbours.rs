@@ -30,6 +30,10 @@ fn policies_and_neighbours_on_rabbitmq_lose_nothing_unnoticed() {
         ("drop-head", json!({ "max-length": 5, "overflow": "drop-head" })),
         ("length-limit", json!({ "max-length-bytes": 100 })),
         ("queue-expiry[.]billing", json!({ "expires": 8_000 })),
+        ("expiring[.]returned", json!({ "expires": 20_000 })),
+        ("consumer-timeout[.]billing", json!({ "consumer-timeout": 2_000 })),
+        ("letters.*stream-size", json!({ "max-length-bytes": 1_000 })),
+        ("letters.*stream-age", json!({ "max-age": "1s" })),
         ("^an-alternate-exchange", json!({ "alternate-exchange": "leftovers" })),
     ];
     let policies = policies.map(|(pattern, definition)| {
@@ -39,7 +43,14 @@ fn policies_and_neighbours_on_rabbitmq_lose_nothing_unnoticed() {
     let file = tempfile::Builder::new().suffix(".json").tempfile().unwrap();
     std::fs::write(&file, json!({ "policies": policies }).to_string()).unwrap();
     cluster.rabbitmq[0].control(&["import_definitions", file.path().to_str().unwrap()]).unwrap();
+    // By default, the broker looks for late acknowledgements once a minute.
+    cluster.rabbitmq[0].control(&["eval", "application:set_env(rabbit, channel_tick_interval, 1000)."]).unwrap();
     let own: &[Case] = cases![
+        returned_messages_do_not_expire_with_their_queue,
+        a_new_owner_reports_a_recreated_exchange,
+        a_lease_outlasts_a_consumer_timeout,
+        dead_letters_beyond_a_stream_size_are_counted,
+        dead_letters_beyond_a_stream_age_are_counted,
         restarts_lose_nothing_under_a_delivery_limit,
         a_foreign_queue_keeps_its_keys_in_order_through_restarts,
         listing_keeps_dead_letters_under_a_delivery_limit,
@@ -65,6 +76,7 @@ fn settings_and_neighbours_on_kafka_lose_nothing_unnoticed() {
     let cluster = Cluster::start(Backend::Kafka, 1);
     let own: &[Case] = cases![
         compaction_is_counted,
+        an_unclean_election_gets_a_warning,
         retention_is_counted,
         every_compression_of_a_topic_is_read,
         small_messages_pass_a_low_size_limit,
@@ -256,6 +268,77 @@ fn a_foreign_queue_keeps_its_keys_in_order_through_restarts(client: &Client) {
     other.expect_counts([0, 0, 0]);
 }
 
+fn returned_messages_do_not_expire_with_their_queue(client: &Client) {
+    neighbour(client, "bind", &json!([client.topic, "inherited", "#", { "x-queue-type": "quorum" }]));
+    let config = json!({ "installation": "expiring" });
+    for round in 0..2 {
+        let (replica, other) = start_ready(client, config.clone());
+        if round == 0 {
+            other.subscribe(&json!({ "queue": "inherited" }));
+            other.publish(&[("outrigger-ordering-key", "k")], "kept");
+        }
+        other.settle(&other.take_one(), &json!({ "action": "release" }));
+        other.expect_counts([1, 0, 0]);
+        replica.process.stop();
+    }
+    let (_replica, other) = start_ready(client, config);
+    // The broker checks every five seconds, and nothing signals that it has left the queue alone.
+    sleep(Duration::from_secs(27));
+    assert_eq!(other.take_one()["data"], "kept");
+}
+
+fn a_new_owner_reports_a_recreated_exchange(client: &Client) {
+    let config = json!({ "installation": "absent" });
+    let (first, other) = start_ready(client, config.clone());
+    other.subscribe(&json!({}));
+    first.process.stop();
+    neighbour(client, "recreate", &json!([client.topic]));
+    let (second, _) = start_ready(client, config);
+    let series =
+        format!(r#"outrigger_queue_last_loss_timestamp_seconds{{source="{}.billing",reason="deleted"}}"#, client.topic);
+    eventually("the gap is reported", || second.metric(&series) > Some(0.0));
+}
+
+fn a_lease_outlasts_a_consumer_timeout(client: &Client) {
+    let (replica, other) = start_ready(client, json!({ "installation": "patient" }));
+    other.subscribe(&json!({}));
+    other.publish(&[], "slow");
+    let ack = json!([{ "receipt": other.take_one()["receipt"], "action": "ack" }]).to_string();
+    eventually("the broker has ended the consumer", || {
+        replica.process.printed().contains("a consumer of the broker ended")
+    });
+    let response = eventually("the settlement is taken", || {
+        let response = other.request("POST", "/subscriptions/billing/settle", &[], ack.as_bytes());
+        if response.status == 200 { Ok(response) } else { Err(response.text()) }
+    });
+    assert_eq!(response.json().unwrap()["results"][0]["result"], "done");
+    other.expect_counts([0, 0, 0]);
+}
+
+fn dead_letters_beyond_a_stream_size_are_counted(client: &Client) {
+    client.subscribe(&json!({}));
+    let series = format!(
+        r#"outrigger_queue_lost_messages_total{{source="__outrigger.letters.{}.billing",reason="retention"}}"#,
+        client.topic
+    );
+    let mut rejected_count = 0_u32;
+    // Retention removes whole segments of 16 MB.
+    eventually("each dead letter is kept or counted", || {
+        if rejected_count < 12 {
+            client.publish(&[("content-type", "application/json")], &format!("\"{}\"", "x".repeat(3_000_000)));
+            client.settle(&client.take_one(), &json!({ "action": "reject" }));
+            rejected_count += 1;
+        }
+        let kept = client.call("GET", "/subscriptions/billing", &Value::Null)["dead_letters"].as_f64().unwrap();
+        let lost = metric(client.next_address(), &series).unwrap_or(0.0);
+        if lost > 0.0 && kept + lost >= f64::from(rejected_count) { Ok(()) } else { Err([kept, lost]) }
+    });
+}
+
+fn dead_letters_beyond_a_stream_age_are_counted(client: &Client) {
+    dead_letters_beyond_a_stream_size_are_counted(client);
+}
+
 fn listing_keeps_dead_letters_under_a_delivery_limit(client: &Client) {
     let count = some(10);
     client.subscribe(&json!({}));
@@ -411,6 +494,13 @@ fn compaction_is_counted(client: &Client) {
     neighbour(client, "await_compaction", &json!([client.topic]));
     client.take(2);
     expect_loss(client, "compaction", some(10));
+}
+
+fn an_unclean_election_gets_a_warning(client: &Client) {
+    neighbour(client, "create", &json!([client.topic, 1, { "unclean.leader.election.enable": "true" }]));
+    let backend = json!({ "url": format!("kafka://{}", client.servers) });
+    let report = super::permissions::run(&backend, &["queue", "requirements", "--check", "--publish", &client.topic]);
+    assert!(report.contains("set unclean.leader.election.enable=false"), "{report}");
 }
 
 fn retention_is_counted(client: &Client) {

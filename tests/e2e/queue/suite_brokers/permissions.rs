@@ -86,7 +86,7 @@ fn operator(backend: Backend, servers: String) -> Client {
 }
 
 /// Runs a command of `outrigger`, and returns what it prints.
-fn run(backend: &Value, arguments: &[&str]) -> String {
+pub(super) fn run(backend: &Value, arguments: &[&str]) -> String {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("outrigger.yaml"), json!({ "queue": { "backend": backend } }).to_string()).unwrap();
     let output = Command::new(binary_path()).args(arguments).current_dir(dir.path()).output().unwrap();
