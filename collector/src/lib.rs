@@ -55,7 +55,7 @@ pub use sign_in::{OidcConfig, ProviderError, ProviderReport, RoleConfig, SignInC
 
 /// The SQL that creates the tables in ClickHouse.
 pub mod clickhouse_schema {
-    pub use clickhouse_store::{Deployment, is_identifier, schema};
+    pub use clickhouse_store::{Deployment, is_identifier, migrations, schema};
 }
 
 #[cfg(test)]

@@ -1,14 +1,15 @@
 //! Records written as the decoder would hand them over: the way back from [`Record`] to [`DecodedRecords`].
 
 use model::{AttributeRows, DecodedRecords, Record, Value};
+use std::collections::HashMap;
 
 /// The records of one request. Sequences are not kept: the store makes them from position and ordinal.
 pub fn to_log_batch(records: &[Record]) -> DecodedRecords {
     let mut batch = DecodedRecords::default();
+    let mut numbers = HashMap::new();
     for record in records {
-        let known = batch.streams.iter().position(|stream| exact(stream) == exact(&record.stream));
-        let stream = known.unwrap_or(batch.streams.len());
-        if known.is_none() {
+        let stream = *numbers.entry(exact(&record.stream)).or_insert(batch.streams.len());
+        if stream == batch.streams.len() {
             batch.streams.push((*record.stream).clone());
         }
         batch.stream.push(u32::try_from(stream).expect("tests make few streams"));

@@ -58,7 +58,7 @@ impl<'a> Attempts<'a> {
         Attempts { client, stats, shutdown, backoff, logged: None }
     }
 
-    pub(crate) fn has_failed(&self) -> bool {
+    fn has_failed(&self) -> bool {
         self.logged.is_some()
     }
 

@@ -11,7 +11,7 @@ use crate::limits::{MOVE_SLICE_RECORDS, MOVE_STEP_RECORDS};
 use crate::position_file::{DIR, PositionFile};
 use crate::writer::WriterResources;
 use basics::{ByteReader, Disk, OpenMode, StateError, TenantName, error_chain};
-use clickhouse_store::{Commit, Insert, KnownSeries, KnownStreams, Run, SampleInsert};
+use clickhouse_store::{Commit, Insert, KnownSeries, Run, SampleInsert};
 use engine::Lifecycle;
 use engine::manifest::PartEntry;
 use metric_store::MetricStore;
@@ -84,7 +84,6 @@ impl Mover<'_> {
         let lifecycle = store.parts().lifecycle();
         let client = self.resources.client;
         let mut progress = self.begin(store.signal().into(), lifecycle)?;
-        let mut streams = KnownStreams::default();
         for (name, tenant) in self.tenants.all() {
             let snapshot = store.parts().snapshot(tenant);
             let retention = rules.for_name(Some(&name));
@@ -108,7 +107,7 @@ impl Mover<'_> {
                         for rows in kept.chunks(MOVE_SLICE_RECORDS) {
                             let records =
                                 Vec::from_iter(rows.iter().map(|row| RecordColumns::from_batch(&batch).record(*row)));
-                            insert.add_stored(&name, &records, &retention, &mut streams);
+                            insert.add_stored(&name, &records, &retention);
                             if insert.is_full() {
                                 self.runtime.block_on(insert.send(client, run))?;
                                 insert.clear_rows();

@@ -196,6 +196,7 @@ async fn send(
     batch: &SampleBatch,
     sent: &mut SentState,
 ) -> Result<Commit, ClickHouseError> {
+    sent.series.verify(client).await;
     let mut insert = SampleInsert::new(sources.collector, batch.sequence);
     let mut next = Some(0);
     let mut tenants: BTreeMap<TenantId, (TenantName, Duration)> = BTreeMap::new();

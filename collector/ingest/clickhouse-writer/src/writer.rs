@@ -5,7 +5,7 @@ use crate::error::WriterError;
 use crate::limits::{INSERT_INTERVAL, INSERT_SHARE_OF_BUDGET};
 use crate::position_file::PositionFile;
 use basics::{Disk, Reservation, TenantId, Timestamp, error_chain};
-use clickhouse_store::{Client, Commit, Insert, KnownStreams, Run, committed_position};
+use clickhouse_store::{Client, Commit, Insert, Run, committed_position};
 use model::{CollectorId, Signal};
 use pipeline::{Ingest, IngestError, ReadRequest, RecordReader, limits::RETRY_WINDOW};
 use record_store::RecordStore;
@@ -39,7 +39,6 @@ pub struct Writer {
     /// The commit of the previous process, which may be unpublished.
     inherited: Commit,
     run: Run,
-    streams: KnownStreams,
     /// See [`Insert::deleted`].
     deleted: Arc<[u64]>,
     stats: Arc<WriterStats>,
@@ -101,7 +100,6 @@ impl Writer {
             stats: Arc::new(WriterStats::new(signal.into(), since)),
             run: Run::random(),
             signal,
-            streams: KnownStreams::default(),
             client,
             ingest,
             collector,
@@ -211,7 +209,7 @@ impl Writer {
             let hash = if new.tenant != TenantId::SELF { hash } else { None };
             let (resolved, _decoded) = new.resolve(signal);
             let count = resolved.records.len() as u64;
-            insert.add(&tenant, resolved, &self.ingest.retention().for_name(Some(&tenant)), &mut self.streams);
+            insert.add(&tenant, resolved, &self.ingest.retention().for_name(Some(&tenant)));
             // A collector with other limits may have rejected some records of the same request. The record count is
             // part of the hash, so that such a partial copy does not replace this one.
             if let Some(hash) = hash {
@@ -260,10 +258,6 @@ impl Writer {
         }
         // Step 3: make the rows visible. Publishing is idempotent, so a retry needs no new run.
         attempts.publish(&commit).await?;
-        if attempts.has_failed() {
-            // The tables may have been created anew during the failure, without the streams that were stored earlier.
-            self.streams = KnownStreams::default();
-        }
         // Step 4: release the log. This must follow the save, or a restart could need entries that are gone.
         if let Some(Err(error)) = is_release_due.then(|| block_in_place(|| self.reader.release())) {
             tracing::warn!(error = error_chain(&error), "the write-ahead log could not be trimmed");

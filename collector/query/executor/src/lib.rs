@@ -83,8 +83,8 @@ pub mod scanning {
     };
     pub use crate::sample::scrambled;
     pub use crate::scan::{
-        Accumulator, HeldMemory, Matches, ParallelAccumulator, Progress, Scan, ScanResult, Window, prefetching,
-        scan_all,
+        Accumulator, HeldMemory, Matches, ParallelAccumulator, Progress, Scan, ScanResult, SummaryAccumulator, Window,
+        prefetching, scan_all,
     };
     pub use crate::summaries::{SummarizedPiece, SummaryTable, scan_with_summaries};
     pub use crate::traces::trace_id_filter;

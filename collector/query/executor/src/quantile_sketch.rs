@@ -35,6 +35,18 @@ impl QuantileSketch {
         self.charge(held)
     }
 
+    /// Adds a finite number `count` times.
+    pub(crate) fn add_repeated(&mut self, number: Number, count: u64, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
+        match number {
+            Number::Int(number) => self.finite.add_with_count(number as f64, count),
+            Number::Double(number) => {
+                self.has_doubles = true;
+                self.finite.add_with_count(number, count);
+            }
+        }
+        self.charge(held)
+    }
+
     /// Like [`QuantileSketch::add`], without charging its memory.
     pub(crate) fn insert(&mut self, number: Number) {
         match number {

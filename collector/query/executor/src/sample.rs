@@ -47,10 +47,11 @@ pub fn sample(
     guard: &QueryGuard,
     each: &mut dyn FnMut(&Record, &QueryGuard) -> Result<(), Stop>,
 ) -> Result<SampleResult, QueryError> {
-    let scan = Scan::new(snapshot, request.filter, Window::from_range(request.range), guard)?;
+    let mut scan = Scan::new(snapshot, request.filter, Window::from_range(request.range), guard)?;
     let mut ids: Vec<CollectorId> = snapshot.collectors().iter().map(|view| view.id).collect();
     ids.sort_unstable();
     let salts: BTreeMap<CollectorId, u64> = ids.into_iter().zip((0..).map(scrambled)).collect();
+    let left_out = scan.sources.keep_sample(request.records_max, &salts, guard);
     let (outputs, progress) = scan.in_any_order(guard, || {
         Ok(Lowest { limit: request.records_max, found: BinaryHeap::new(), salts: salts.clone() })
     })?;
@@ -82,7 +83,12 @@ pub fn sample(
         })
     });
     let cut_short = scan.cut_short(Stop::first([progress.stop, read.err()]))?;
-    Ok(SampleResult { matched: progress.matched, scanned: progress.scanned, cut_short, work: scan.sources.work() })
+    Ok(SampleResult {
+        matched: progress.matched + left_out,
+        scanned: progress.scanned + left_out,
+        cut_short,
+        work: scan.sources.work(),
+    })
 }
 
 /// A number that looks random, and is different for each input: the finaliser of SplitMix64.

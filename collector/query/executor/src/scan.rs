@@ -18,6 +18,7 @@ mod fetched;
 mod held;
 mod plan;
 mod sources;
+mod summarized;
 
 pub use accumulator::{Accumulator, Matches, ParallelAccumulator};
 pub(crate) use accumulator::{FoundRecord, Positions};
@@ -28,6 +29,7 @@ pub use plan::Window;
 pub(crate) use sources::open_bytes;
 pub use sources::prefetching;
 pub(crate) use sources::{PickedRecords, Sources};
+pub use summarized::SummaryAccumulator;
 
 use crate::work::Work;
 use basics::Reservation;
@@ -198,6 +200,7 @@ impl Scan {
         make: impl Fn() -> Result<A, QueryError> + Sync,
     ) -> Result<(Vec<A::Output>, Progress), QueryError> {
         self.sources.read_one_by_one();
+        self.sources.expect_all();
         let results = self.on_each_worker(guard, |worker| {
             let mut accumulator = make()?;
             let progress = worker.read(worker.plan().in_any_order(), &mut accumulator);

@@ -237,6 +237,12 @@ impl Requests {
         self.durations.for_weight(weight).add(nanos)
     }
 
+    /// Like [`Requests::add_weighted`], for `count` spans of one duration.
+    pub(crate) fn add_repeated(&mut self, nanos: i64, count: u64, weight: Weight, is_error: bool) -> u64 {
+        self.errors += weight.times(count * u64::from(is_error));
+        self.durations.for_weight(weight).add_many(nanos, count)
+    }
+
     /// Counts requests that all failed, or all did not.
     pub fn absorb(&mut self, durations: &Durations, are_errors: bool) {
         self.absorb_weighted(durations, Weight::ONE, are_errors);

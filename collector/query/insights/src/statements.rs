@@ -16,12 +16,17 @@ use crate::query_text::{equals, for_service};
 use crate::services::{Requests, Stats};
 use crate::traffic::Senders;
 use basics::{Reservation, TextHash, Timestamp};
-use catalog::{Catalog, Entry, StatementColumns, TEXT_KEYS};
-use executor::scanning::{Accumulator, ENTRY_BYTES, HeldMemory, Matches, ParallelAccumulator, Stop, scan_all};
+use catalog::{Catalog, DATABASE_KEYS, Entry, StatementColumns, TEXT_KEYS};
+use executor::scanning::{
+    Accumulator, ENTRY_BYTES, HeldMemory, Matches, ParallelAccumulator, Scan, Stop, SummaryAccumulator,
+};
 use executor::{CutShort, QueryError, QueryGuard, Work};
-use model::{AddedAttribute, Filter, ServiceId, ServiceNames, SpanStatus, Stream, TimeRange, TraceId};
-use record_store::Snapshot;
+use model::{
+    AddedAttribute, AttributeScope, Field, Filter, RecordField, ServiceId, ServiceNames, SpanStatus, Stream, TimeRange,
+    TraceId,
+};
 use record_store::traffic::{AdjustedCount, Weight};
+use record_store::{Aggregation, GroupSummary, Measure, Snapshot, SummaryRequest, TimeSlots};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -119,8 +124,12 @@ pub fn statements(
     request: &StatementsRequest,
     guard: &QueryGuard,
 ) -> Result<StatementsResult, QueryError> {
-    let filter = request.service.as_deref().map_or(Filter::All, crate::service_filter);
-    let scan = scan_all(snapshot, &filter, request.range, guard, || Ok(Reader::default()))?;
+    let mut filter = request.service.as_deref().map_or(Filter::All, crate::service_filter);
+    if snapshot.has_external() {
+        filter = Filter::And(vec![filter, Filter::Or(TEXT_KEYS.map(own_attribute).map(Filter::Exists).into())]);
+    }
+    let scan = Scan::new(snapshot, &filter, request.range.into(), guard)?;
+    let scan = scan.read_summarized(&summary_request(), &TimeSlots::ONE, guard, || Ok(Reader::default()))?;
     let mut all: HashMap<u64, (Entry, Tally), TextHash> = HashMap::default();
     for (entry, tally) in scan.outputs.into_iter().flatten() {
         if let Some((known, total)) = all.get_mut(&entry.id) {
@@ -153,10 +162,37 @@ pub fn statements(
         // A request begins before its first statement.
         let start = Timestamp(first).saturating_sub(REQUEST_LEAD).max(request.range.start);
         let range = TimeRange { start, end: Timestamp(last.saturating_add(1)) };
-        let spans = if snapshot.has_external() { result.scanned } else { spans_within(snapshot, range) };
+        let spans = spans_within(snapshot, range).saturating_add(external_spans(snapshot, range, guard)?);
         result.is_sampled = !callers::add_callers(&mut result.statements, snapshot, &names, range, spans, guard)?;
     }
     Ok(result)
+}
+
+/// A database groups the spans by all that [`Reader`] tells apart.
+fn summary_request() -> SummaryRequest {
+    let added = [AddedAttribute::Uncounted.key(), AddedAttribute::TraceState.key()];
+    let attributes = TEXT_KEYS.into_iter().chain(DATABASE_KEYS).chain(added).map(own_attribute);
+    SummaryRequest {
+        fields: attributes.chain([Field::Service, Field::Record(RecordField::Status)]).collect(),
+        measures: [Aggregation::DurationBuckets, Aggregation::Sum].map(Measure::for_duration).into(),
+        wants_slowest: true,
+        ..SummaryRequest::default()
+    }
+}
+
+fn own_attribute(key: &str) -> Field {
+    Field::Scoped(AttributeScope::Record, key.into())
+}
+
+/// Counts the spans that a database has in a range.
+fn external_spans(snapshot: &Snapshot, range: TimeRange, guard: &QueryGuard) -> Result<u64, QueryError> {
+    if !snapshot.has_external() {
+        return Ok(0);
+    }
+    let mut scan = Scan::new(snapshot, &Filter::All, range.into(), guard)?;
+    Ok(scan
+        .take_counts((&[], &TimeSlots::ONE, record_store::SpanCounts::Plain), guard)
+        .map_or(0, |(counts, _)| counts.records()))
 }
 
 /// How long before the first statement of a range requests are looked for.
@@ -244,6 +280,23 @@ struct Tally {
 }
 
 impl Tally {
+    /// Returns the memory that this took.
+    fn add_span(&mut self, time: i64, nanos: i64, weight: Weight, is_error: bool) -> u64 {
+        self.nanos += weight.times(nanos.unsigned_abs());
+        self.times = (self.times.0.min(time), self.times.1.max(time));
+        self.calls.add_weighted(nanos, weight, is_error)
+    }
+
+    /// Like [`Tally::add_span`], for a group with the measures of [`summary_request`].
+    fn add_summary(&mut self, summary: &GroupSummary, weight: Weight, is_error: bool) -> u64 {
+        self.nanos += weight.times(u64::try_from(summary.numbers[1].sum[0]).unwrap_or(u64::MAX));
+        self.times = (self.times.0.min(summary.times.start.0), self.times.1.max(summary.times.end.0 - 1));
+        summary.numbers[0]
+            .integers()
+            .map(|(nanos, count)| self.calls.add_repeated(nanos, count, weight, is_error))
+            .sum()
+    }
+
     fn absorb(&mut self, other: Tally) {
         self.calls.and(&other.calls);
         self.nanos += other.nanos;
@@ -273,6 +326,19 @@ impl ParallelAccumulator for Reader {
 
 impl Accumulator for Reader {
     fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        self.add_summaries(matches, &[], held, guard)
+    }
+}
+
+impl SummaryAccumulator for Reader {
+    /// Without summaries, each match is a single span.
+    fn add_summaries(
+        &mut self,
+        matches: &Matches<'_>,
+        summaries: &[GroupSummary],
+        held: &mut HeldMemory<'_>,
+        guard: &QueryGuard,
+    ) -> Result<(), Stop> {
         let columns = matches.columns();
         let Some(spans) = columns.spans() else { return Ok(()) };
         guard.spend(matches.count() * 64)?;
@@ -294,9 +360,13 @@ impl Accumulator for Reader {
             }
             let tally = &mut self.tallies[number];
             let stream = &streams[stream_indexes[row] as usize];
-            let mut more = tally.calls.add_weighted(nanos, weight, statuses[row] == SpanStatus::Error.number());
-            tally.nanos += weight.times(nanos.unsigned_abs());
-            tally.times = (tally.times.0.min(time), tally.times.1.max(time));
+            let is_error = statuses[row] == SpanStatus::Error.number();
+            let summary = summaries.get(row);
+            let count = weight.times(summary.map_or(1, |summary| summary.records));
+            let mut more = match summary {
+                Some(summary) => tally.add_summary(summary, weight, is_error),
+                None => tally.add_span(time, nanos, weight, is_error),
+            };
             // Ids do not compress, so their column is read only in the few row groups that have a clearly slower call.
             if tally.slowest.is_none_or(|(slowest, ..)| nanos > slowest.saturating_add(slowest / 4)) {
                 // If the column is unreadable, the call lacks its trace, and the scan reports the damage.
@@ -309,8 +379,8 @@ impl Accumulator for Reader {
                 (stream.clone(), known.clone())
             });
             match tally.services.iter_mut().find(|(known, _)| Arc::ptr_eq(known, service)) {
-                Some((_, calls)) => *calls += weight.times(1),
-                None => tally.services.push((service.clone(), weight.times(1))),
+                Some((_, calls)) => *calls += count,
+                None => tally.services.push((service.clone(), count)),
             }
             if more > 0 {
                 held.take(more)?;

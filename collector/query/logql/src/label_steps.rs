@@ -99,6 +99,12 @@ impl LabelSteps {
         matches!(&self.parsers[..], [Change(Action::Json(_))]) && !self.labels.iter().any(|name| name.starts_with('_'))
     }
 
+    /// True when the only parser is a bare `| json`, and each label has the name under which that finds it.
+    pub fn is_plain_json(&self) -> bool {
+        matches!(&self.parsers[..], [Change(Action::Json(chosen))] if chosen.is_empty())
+            && self.labels.iter().all(|name| parsed_name(name) == &**name)
+    }
+
     /// True when a record's attribute with this key affects one of the labels.
     pub fn reads_attribute(&self, key: &str) -> bool {
         let name = label_name(key);

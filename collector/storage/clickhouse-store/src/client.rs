@@ -8,9 +8,11 @@
 
 use crate::error::ClickHouseError;
 use crate::limits::{
-    CONNECT_TIMEOUT, ERROR_BYTES_MAX, IDLE_CONNECTIONS_MAX, LOOKUP_BYTES_MAX, LOOKUP_TIMEOUT, WRITE_TIMEOUT,
+    CONNECT_TIMEOUT, ERROR_BYTES_MAX, IDLE_CONNECTIONS_MAX, LOOKUP_BYTES_MAX, LOOKUP_TIMEOUT, REQUEST_BYTES_MIN,
+    WRITE_TIMEOUT,
 };
 use crate::row_binary::RowReader;
+use crate::settings::{RefusedSettings, required_settings};
 use crate::statement::Statement;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use bytes::Bytes;
@@ -22,7 +24,7 @@ use service::Secret;
 use service::http_client::{HttpClient, Incoming};
 use service::tls::{ClientTlsFiles, client_config};
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -31,9 +33,11 @@ const WRITE_SETTINGS: &str = "distributed_foreground_insert=1&async_insert=0&ski
     &max_partitions_per_insert_block=0&wait_end_of_query=1";
 /// ClickHouse must not drop an insert because it equals an earlier one. Runs and commits decide which rows count.
 const NO_DEDUPLICATION: &str = "insert_deduplicate=0&deduplicate_insert=disable";
-/// On shared storage, a replica that lags would have a commit without its records. By default, a busy shard counts as down after a second.
+/// On shared storage, a replica that lags would have a commit without its records. By default, numbers are read one bit off.
 const READ_SETTINGS: &str = "readonly=2&cancel_http_readonly_queries_on_client_close=1&default_format=RowBinary\
-    &select_sequential_consistency=1&connect_timeout_with_failover_ms=3000&connect_timeout_with_failover_secure_ms=3000";
+    &select_sequential_consistency=1&precise_float_parsing=1";
+/// By default, a busy shard counts as down after a second.
+const SHARD_CONNECT_MS: u64 = 3_000;
 /// Separates the fields of a form. No field has a line that begins with two hyphens.
 const BOUNDARY: &str = "outrigger-field";
 
@@ -58,12 +62,16 @@ pub struct ClientSettings {
 #[derive(Debug, Clone)]
 pub struct Client {
     http: HttpClient,
-    settings: ClientSettings,
+    settings: Arc<ClientSettings>,
     authorization: Secret<String>,
     /// The name of the cluster that the tables are for, once it is known; empty for one server.
     pub(crate) cluster: Arc<OnceLock<String>>,
     /// The replicas of each shard that must confirm an insert; 0 leaves that to the server.
     pub(crate) quorum: Arc<AtomicU64>,
+    pub(crate) has_tried_migrations: Arc<AtomicBool>,
+    refused_settings: Arc<RefusedSettings>,
+    /// Inserts are split into requests of this size, after a proxy has refused a larger one.
+    pub(crate) request_bytes_max: Arc<AtomicUsize>,
 }
 
 /// The shards that a read needs.
@@ -98,9 +106,12 @@ impl Client {
         Ok(Client {
             http: HttpClient::parallel(tls, CONNECT_TIMEOUT, IDLE_CONNECTIONS_MAX),
             authorization: Secret::new(format!("Basic {}", BASE64_STANDARD.encode(credentials))),
-            settings,
+            settings: Arc::new(settings),
             cluster: Arc::default(),
             quorum: Arc::default(),
+            has_tried_migrations: Arc::default(),
+            refused_settings: Arc::default(),
+            request_bytes_max: Arc::new(usize::MAX.into()),
         })
     }
 
@@ -169,13 +180,14 @@ impl Client {
     ) -> Result<Rows, ClickHouseError> {
         // The server's time limit is at least a second later than the caller's deadline, so the caller normally ends
         // the read first. A large aggregation spills to disk at a third of the memory limit.
-        let query = format!(
-            "{READ_SETTINGS}&skip_unavailable_shards={}&max_execution_time={}&max_memory_usage={}&max_bytes_before_external_group_by={}",
-            u8::from(shards == Shards::Reachable),
-            within.as_secs().min(u32::MAX.into()) + 2,
-            self.settings.query_memory_bytes,
-            self.settings.query_memory_bytes / 3,
-        );
+        let mut limits = vec![
+            ("max_execution_time", within.as_secs().min(u32::MAX.into()) + 2),
+            ("max_memory_usage", self.settings.query_memory_bytes),
+            ("max_bytes_before_external_group_by", self.settings.query_memory_bytes / 3),
+            ("max_bytes_before_external_sort", self.settings.query_memory_bytes / 3),
+            ("connect_timeout_with_failover_ms", SHARD_CONNECT_MS),
+            ("connect_timeout_with_failover_secure_ms", SHARD_CONNECT_MS),
+        ];
         // The statement and its parameters are sent as a form, because long lists would not fit into a URL.
         let fields = [("query".to_owned(), statement.sql.as_str())].into_iter().chain(statement.parameters.named());
         let mut form = String::new();
@@ -184,7 +196,18 @@ impl Client {
         }
         form += &format!("--{BOUNDARY}--\r\n");
         let header = (CONTENT_TYPE, format!("multipart/form-data; boundary={BOUNDARY}"));
-        self.read(self.send(&query, header, form.into()).await?, Vec::new(), bytes_max).await
+        let form = Bytes::from(form);
+        // Each further pass has one limit less.
+        loop {
+            limits.retain(|(name, _)| !self.refused_settings.contains(name));
+            let mut query =
+                format!("{READ_SETTINGS}&skip_unavailable_shards={}", u8::from(shards == Shards::Reachable));
+            query.extend(limits.iter().map(|(name, value)| format!("&{name}={value}")));
+            match self.send(&query, header.clone(), form.clone()).await {
+                Err(ClickHouseError::Constraint(message)) if self.refused_settings.learn(&limits, &message) => {}
+                sent => return self.read(sent?, Vec::new(), bytes_max).await,
+            }
+        }
     }
 
     /// Reads all rows of a statement about the small tables.
@@ -203,10 +226,12 @@ impl Client {
     }
 
     async fn send(&self, query: &str, header: (HeaderName, String), body: Bytes) -> Result<Incoming, ClickHouseError> {
-        let request = Request::post(format!("{}/?{query}", self.settings.url.trim_end_matches('/')))
-            .header(AUTHORIZATION, self.authorization.expose())
-            .header(header.0, header.1)
-            .body(Full::new(body));
+        let request_bytes = body.len();
+        let request =
+            Request::post(format!("{}/?{}&{query}", self.settings.url.trim_end_matches('/'), required_settings()))
+                .header(AUTHORIZATION, self.authorization.expose())
+                .header(header.0, header.1)
+                .body(Full::new(body));
         let request = request.map_err(|error| self.unreachable(error))?;
         let (head, body) = self.http.request(request).await.map_err(|error| self.unreachable(error))?.into_parts();
         let code = head.headers.get("x-clickhouse-exception-code").and_then(|code| code.to_str().ok()?.parse().ok());
@@ -214,6 +239,10 @@ impl Client {
             // A success status alone is not enough. Another server at this address could answer 200 to an insert, and
             // the writer would then release records that were never stored.
             None if head.status.is_success() && head.headers.contains_key("x-clickhouse-summary") => Ok(body),
+            None if head.status == http::StatusCode::PAYLOAD_TOO_LARGE => {
+                self.request_bytes_max.fetch_min((request_bytes / 2).max(REQUEST_BYTES_MIN), Ordering::Relaxed);
+                Err(ClickHouseError::RequestTooLarge { request_bytes })
+            }
             None => Err(ClickHouseError::OtherServer {
                 url: service::secret::shown(&self.settings.url).into_owned(),
                 status: head.status.as_u16(),
@@ -253,6 +282,7 @@ impl Client {
         match code {
             192..=194 | 516 => ClickHouseError::Credentials { user: self.settings.user.clone() },
             164 | 497 => ClickHouseError::Rights(message),
+            452 => ClickHouseError::Constraint(message),
             60 | 81 => ClickHouseError::NoTable(message),
             // Network errors and timeouts between servers. After these, a read is repeated on the reachable shards.
             32 | 209 | 210 | 279 | 519 => ClickHouseError::Shard(message),

@@ -8,9 +8,9 @@
 
 use crate::client::{Client, Shards};
 use crate::error::ClickHouseError;
-use crate::insert::insert_copies;
 use crate::row_binary::{RowReader, RowWriter};
 use crate::statement::{Parameters, Statement};
+use crate::table_insert::TableInsert;
 use basics::{TenantName, Timestamp};
 use model::{CollectorId, Signal, Telemetry, TimeRange};
 use service::tenant_file::tenant_named;
@@ -94,7 +94,7 @@ impl Commit {
     pub async fn publish(&self, client: &Client) -> Result<(), ClickHouseError> {
         let columns = "tenant String, signal String, collector UInt32, run UInt64, next_sequence UInt64, first_time Int64, \
             last_time Int64, longest Int64, expires UInt32";
-        if self.0.is_empty() { Ok(()) } else { insert_copies(client, "commits", columns, "", &self.0).await }
+        TableInsert::new("commits", columns).send_copies(client, &self.0).await
     }
 }
 
@@ -115,7 +115,9 @@ impl Heartbeat {
         let mut row = self.collector.0.to_le_bytes().to_vec();
         row.text(&self.name);
         row.extend(self.complete_until.0.to_le_bytes());
-        insert_copies(client, "collectors", "collector UInt32, name String, complete_until Int64", "now64(3), ", &row)
+        TableInsert::new("collectors", "collector UInt32, name String, complete_until Int64")
+            .with("seen", "now64(3)")
+            .send_copies(client, &row)
             .await
     }
 

@@ -6,9 +6,16 @@
 //! Fields with few values, such as the level or anything about a stream, are not translated. The scan's own filter judges a probe
 //! record for each value, and the SQL lists the values that pass.
 //!
+//! Other fields get a [verdict](crate::scalar) for each record. Beside it stands a rougher condition that can use the text index.
+//!
 //! Start at [`Translator::translate`].
 
-use crate::limits::{CONDITION_BYTES_MAX, STREAMS_PER_PARAMETER_MAX};
+mod numbers;
+mod verdicts;
+
+pub(crate) use numbers::UNREADABLE_KIND;
+
+use crate::limits::CONDITION_BYTES_MAX;
 use crate::rows::{Row, build_batches};
 use crate::schema::SEARCHED;
 use crate::statement::Parameters;
@@ -18,8 +25,7 @@ use model::{
     ValueKind, path,
 };
 use record_store::RecordPredicate;
-use std::cell::OnceCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 pub(crate) const ALL: &str = "1";
@@ -57,10 +63,48 @@ pub(crate) struct Translator<'a> {
     /// The values of all conditions so far.
     pub(crate) parameters: Parameters,
     is_exact: bool,
+    uses_verdicts: bool,
     evaluate: RecordPredicate<'a>,
-    list_streams: &'a dyn Fn() -> Option<Streams>,
-    /// The ids of the streams, and a probe record for each.
-    stream_probes: OnceCell<Option<(Vec<u64>, Vec<engine::Batch>)>>,
+    streams: &'a dyn StreamSource,
+    stream_probes: HashMap<StreamAspect, Option<StreamProbes>>,
+}
+
+/// The ids of the listed streams, and a probe record for each.
+struct StreamProbes {
+    ids: Vec<u64>,
+    probes: Vec<engine::Batch>,
+}
+
+/// What a condition reads of a stream.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub(crate) enum StreamAspect {
+    Whole,
+    Resource,
+    Scope,
+    /// The resource, and the scope if its text has this word.
+    Attribute(String),
+}
+
+/// The streams of a range.
+pub(crate) trait StreamSource {
+    /// One stream for each value of an aspect; `None` if they are too many, or cannot be read.
+    fn list(&self, aspect: &StreamAspect) -> Option<Streams>;
+
+    /// The condition that a record's stream equals one of the listed streams `ids` in that aspect.
+    fn condition(&self, aspect: &StreamAspect, ids: &[u64], parameters: &mut Parameters) -> String;
+}
+
+impl StreamAspect {
+    fn from_field(field: &Field) -> StreamAspect {
+        match field {
+            Field::Service | Field::Scoped(AttributeScope::Resource, _) => StreamAspect::Resource,
+            Field::Attribute(key) => {
+                let word: String = key.chars().take_while(char::is_ascii_alphanumeric).collect();
+                StreamAspect::Attribute(word)
+            }
+            _ => StreamAspect::Scope,
+        }
+    }
 }
 
 impl Bound {
@@ -70,27 +114,37 @@ impl Bound {
 }
 
 impl<'a> Translator<'a> {
-    /// `list_streams` returns all streams of the range, if it can.
     pub(crate) fn new(
         signal: Signal,
         parameters: Parameters,
         evaluate: RecordPredicate<'a>,
-        list_streams: &'a dyn Fn() -> Option<Streams>,
+        streams: &'a dyn StreamSource,
     ) -> Translator<'a> {
-        Translator { signal, parameters, is_exact: true, evaluate, list_streams, stream_probes: OnceCell::new() }
+        Translator {
+            signal,
+            parameters,
+            is_exact: true,
+            uses_verdicts: true,
+            evaluate,
+            streams,
+            stream_probes: HashMap::new(),
+        }
     }
 
     /// Translates a filter, and adds its values to the parameters.
     pub(crate) fn translate(&mut self, filter: &Filter, bound: Bound) -> Condition {
         let before = self.parameters.clone();
-        self.is_exact = true;
-        let sql = self.bound(filter, bound);
-        // A filter that is too large for ClickHouse is treated as untranslatable, which is slow but correct.
-        if sql.len() as u64 > CONDITION_BYTES_MAX || !self.parameters.fit() {
-            self.parameters = before;
-            return Condition { sql: bound.unknown(), is_exact: false };
+        // A filter that is too large for ClickHouse gets a rougher translation, or none. That is slow but correct.
+        for uses_verdicts in [true, false] {
+            self.uses_verdicts = uses_verdicts;
+            self.is_exact = true;
+            let sql = self.bound(filter, bound);
+            if sql.len() as u64 <= CONDITION_BYTES_MAX && self.parameters.fit() {
+                return Condition { sql, is_exact: self.is_exact };
+            }
+            self.parameters = before.clone();
         }
-        Condition { sql, is_exact: self.is_exact }
+        Condition { sql: bound.unknown(), is_exact: false }
     }
 
     /// False if no stream has an attribute with this key.
@@ -124,7 +178,15 @@ impl<'a> Translator<'a> {
         };
         let sql = self.for_field(field, filter, bound);
         self.is_exact &= sql.is_some() && is_translated_exactly(field);
-        sql.unwrap_or_else(|| bound.unknown())
+        let is_decided = sql.is_some()
+            && (is_translated_exactly(field) || (bound == Bound::Maybe && has_tight_bound(field, filter)));
+        let sql = sql.unwrap_or_else(|| bound.unknown());
+        let verdict = if is_decided || !self.uses_verdicts { None } else { self.verdict(field, filter) };
+        match verdict {
+            None => sql,
+            Some(verdict) if bound == Bound::Maybe => all_of([sql, format!("ifNull({verdict}, 1)")]),
+            Some(verdict) => any_of([sql, format!("ifNull({verdict}, 0)")]),
+        }
     }
 
     fn for_field(&mut self, field: &Field, filter: &Filter, bound: Bound) -> Option<String> {
@@ -141,6 +203,7 @@ impl<'a> Translator<'a> {
             Field::Level => self.for_level(filter, bound),
             Field::TraceId => self.for_id(filter, "trace_id", 16),
             Field::SpanId => self.for_id(filter, "span_id", 8),
+            Field::Record(RecordField::ParentSpanId) if is_span => self.for_id(filter, "parent_span_id", 8),
             Field::Record(RecordField::Duration) if is_span => match filter {
                 Filter::Compare {
                     comparison,
@@ -163,34 +226,35 @@ impl<'a> Translator<'a> {
 
     /// The streams in which a record without attributes matches.
     fn for_streams(&mut self, filter: &Filter) -> Option<String> {
-        let probes = self.stream_probes.get_or_init(|| {
-            let streams = (self.list_streams)()?;
+        // A stream is a pod times a logger, so a Java fleet has far more streams than either.
+        self.for_aspect(&StreamAspect::Whole, filter)
+            .or_else(|| self.for_aspect(&StreamAspect::from_field(filter_fields(filter)[0]), filter))
+    }
+
+    fn for_aspect(&mut self, aspect: &StreamAspect, filter: &Filter) -> Option<String> {
+        let probes = self.stream_probes.entry(aspect.clone()).or_insert_with(|| {
+            let streams = self.streams.list(aspect)?;
             let rows = Vec::from_iter((0..).zip(streams.keys()).map(|(number, id)| Row::probe(number, *id)));
-            Some((
-                streams.keys().copied().collect(),
-                build_batches(self.signal, rows.iter(), &|id| streams.get(&id).cloned())?,
-            ))
+            let probes = build_batches(self.signal, rows.iter(), &|id| streams.get(&id).cloned())?;
+            Some(StreamProbes { ids: streams.into_keys().collect(), probes })
         });
-        let (ids, probes) = probes.as_ref()?;
+        let StreamProbes { ids, probes } = probes.as_ref()?;
         let verdicts = (self.evaluate)(filter, probes).ok()?;
         let mut passed = Vec::new();
         let mut failed = Vec::new();
         for (id, verdict) in ids.iter().zip(&verdicts) {
             if *verdict {
-                passed.push(id);
+                passed.push(*id);
             } else {
-                failed.push(id);
+                failed.push(*id);
             }
         }
         // The list has all streams of the range, so excluding those that fail equals naming those that pass.
         match (passed.len(), failed.len()) {
             (0, _) => Some(NONE.to_owned()),
             (_, 0) => Some(ALL.to_owned()),
-            (..=STREAMS_PER_PARAMETER_MAX, _) => Some(format!("stream IN {}", self.parameters.list("UInt64", passed))),
-            (_, ..=STREAMS_PER_PARAMETER_MAX) => {
-                Some(format!("stream NOT IN {}", self.parameters.list("UInt64", failed)))
-            }
-            _ => None,
+            _ if passed.len() <= failed.len() => Some(self.streams.condition(aspect, &passed, &mut self.parameters)),
+            _ => Some(not(&self.streams.condition(aspect, &failed, &mut self.parameters))),
         }
     }
 
@@ -258,8 +322,7 @@ impl<'a> Translator<'a> {
     /// The records with plain texts, of which one has the only word of a term.
     fn surely_has_word(&mut self, filter: &Filter) -> Option<String> {
         let Filter::Text { target: TextTarget::Anywhere, term } = filter else { return None };
-        let is_word = !term.text.is_empty() && term.text.bytes().all(|byte| byte.is_ascii_alphabetic());
-        if !is_word || term.is_open_start || term.is_open_end {
+        if !is_one_word(filter) {
             return None;
         }
         let word = self.parameters.text(&term.text.to_ascii_lowercase());
@@ -327,6 +390,19 @@ impl<'a> Translator<'a> {
     }
 }
 
+/// Whether the rough condition leaves so few other records that a verdict would only make the statement slower to plan.
+fn has_tight_bound(field: &Field, filter: &Filter) -> bool {
+    let is_attribute = matches!(field, Field::Attribute(_) | Field::Scoped(..));
+    is_one_word(filter) || (is_attribute && matches!(filter, Filter::Equals { .. } | Filter::Exists(_)))
+}
+
+/// Whether a filter searches all texts for one word, which the text index finds.
+fn is_one_word(filter: &Filter) -> bool {
+    let Filter::Text { target: TextTarget::Anywhere, term } = filter else { return false };
+    let is_word = !term.text.is_empty() && term.text.bytes().all(|byte| byte.is_ascii_alphabetic());
+    is_word && !term.is_open_start && !term.is_open_end
+}
+
 /// Whether a text can equal a stored id.
 ///
 /// An id is shown in lower-case hex, and all zeros stand for no id. Any other text can equal no id.
@@ -368,7 +444,9 @@ fn is_translated_exactly(field: &Field) -> bool {
             | Field::ScopeName
             | Field::TraceId
             | Field::SpanId
-            | Field::Record(RecordField::ScopeVersion | RecordField::Kind | RecordField::Status)
+            | Field::Record(
+                RecordField::ScopeVersion | RecordField::Kind | RecordField::Status | RecordField::ParentSpanId
+            )
             | Field::Scoped(AttributeScope::Resource | AttributeScope::Instrumentation, _)
     )
 }

@@ -2,9 +2,9 @@
 
 use crate::client::{Client, Shards};
 use crate::error::ClickHouseError;
-use crate::insert::insert_copies;
 use crate::row_binary::{RowReader, RowWriter};
 use crate::statement::{Parameters, Statement};
+use crate::table_insert::TableInsert;
 use basics::TenantName;
 use service::tenant_file::tenant_named;
 use std::time::Duration;
@@ -34,7 +34,7 @@ impl MetricDescription {
             }
         }
         let columns = "tenant String, name String, type String, unit String, help String";
-        if rows.is_empty() { Ok(()) } else { insert_copies(client, "descriptions", columns, "now(), ", &rows).await }
+        TableInsert::new("descriptions", columns).with("seen", "now()").send_copies(client, &rows).await
     }
 
     /// The latest one of each metric, among those that were published this recently.

@@ -8,10 +8,10 @@
 
 use crate::client::{Client, Shards};
 use crate::error::ClickHouseError;
-use crate::insert::compressed;
 use crate::limits::{VERSIONS_AGE_MAX, VERSIONS_KEPT};
 use crate::row_binary::{RowReader, RowWriter};
 use crate::statement::{Parameters, Statement};
+use crate::table_insert::compressed;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use std::collections::HashMap;
@@ -122,7 +122,10 @@ impl Document {
         row.push(0);
         row.extend(nonce.to_le_bytes());
         row.bytes(&content);
-        let sql = format!("INSERT INTO {} FORMAT RowBinary", self.all.client.table("documents"));
+        let sql = format!(
+            "INSERT INTO {} (name, number, shard, nonce, content) FORMAT RowBinary",
+            self.all.client.table("documents")
+        );
         // A server that has crashed may remember a token although it has lost the row. It would then drop every insert
         // of this number. The second attempt uses another token, which is again the same for all collectors, so
         // ClickHouse still keeps only one of their rows.

@@ -38,6 +38,17 @@ pub enum ClickHouseError {
         /// The status of its response.
         status: u16,
     },
+    /// A proxy has answered with status 413. Later inserts are split.
+    #[error(
+        "a proxy in front of ClickHouse has refused a request of {request_bytes} bytes; raise its limit, such as nginx's client_max_body_size"
+    )]
+    RequestTooLarge {
+        /// The size of its body.
+        request_bytes: usize,
+    },
+    /// The user's profile forbids a setting that results depend on.
+    #[error("the ClickHouse user's profile forbids a setting that Outrigger needs; remove that constraint: {0}")]
+    Constraint(String),
     /// The user or the password is wrong.
     #[error("ClickHouse has refused the user {user:?}; check collector.clickhouse.user and password_file")]
     Credentials {
@@ -97,6 +108,8 @@ impl ClickHouseError {
             ClickHouseError::Unreachable { .. }
             | ClickHouseError::OtherServer { .. }
             | ClickHouseError::Replicas { .. }
+            | ClickHouseError::RequestTooLarge { .. }
+            | ClickHouseError::Constraint(_)
             | ClickHouseError::Shard(_)
             | ClickHouseError::Refused(_) => ErrorClass::Unavailable,
             ClickHouseError::Malformed(_) => ErrorClass::Corrupt,

@@ -5,19 +5,20 @@
 use crate::client::Client;
 use crate::commits::{Commit, CommittedRun, Run, Subject};
 use crate::error::ClickHouseError;
-use crate::limits::{INSERT_BYTES, INSERT_TENANTS_MAX, KNOWN_STREAMS_MAX};
+use crate::limits::{INSERT_BYTES, INSERT_TENANTS_MAX};
 use crate::requests::{self, StoredRequest};
 use crate::row_binary::RowWriter;
 use crate::rows::{self, RowContext};
 use crate::schema::{Column, check_tables, written_columns};
-use basics::{TenantName, TextHash, Timestamp};
-use bytes::Bytes;
+use crate::stream_insert::{StreamInsert, StreamRow};
+use crate::table_insert::TableInsert;
+use basics::{TenantName, Timestamp};
 use engine::expiry::TenantRetention;
 use engine::stream_text;
 use model::{CollectorId, Level, Record, Severity, Signal, Stream};
 use record_store::traffic::SpanMarker;
 use record_store::{RecordColumns, ResolvedRecords, first_sequence_at, row_message};
-use std::collections::{BTreeMap, HashSet};
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,17 +31,13 @@ pub(crate) const HOUR_SECONDS: u32 = 3_600;
 /// of that hour.
 pub(crate) const GRACE: Duration = Duration::from_secs(2 * HOUR_SECONDS as u64);
 
-/// The streams that a writer has stored, each with its tenant and an hour.
-#[derive(Debug, Default)]
-pub struct KnownStreams(HashSet<(TenantName, u64, u32), TextHash>);
-
 /// The records of some requests, encoded.
 #[derive(Debug)]
 pub struct Insert {
     signal: Signal,
     collector: CollectorId,
     records: Vec<u8>,
-    streams: Vec<u8>,
+    streams: StreamInsert,
     /// What the records of each tenant cover.
     tenants: BTreeMap<TenantName, CommittedRun>,
     marker: SpanMarker,
@@ -73,18 +70,8 @@ impl Insert {
         }
     }
 
-    /// Adds the records of a request. Their streams count as stored from here on, so the insert must be sent until it succeeds.
-    pub fn add(
-        &mut self,
-        tenant: &TenantName,
-        resolved: ResolvedRecords,
-        retention: &TenantRetention<'_>,
-        known: &mut KnownStreams,
-    ) {
-        // Forgetting is safe. It only costs repeated rows in `streams`, which ClickHouse merges.
-        if known.0.len() >= KNOWN_STREAMS_MAX {
-            known.0.clear();
-        }
+    /// Adds the records of a request.
+    pub fn add(&mut self, tenant: &TenantName, resolved: ResolvedRecords, retention: &TenantRetention<'_>) {
         let records = &resolved.records;
         let longest = retention.longest().saturating_add(GRACE);
         // The id of a stream is a hash of its texts, so all collectors agree on it without coordination.
@@ -99,25 +86,24 @@ impl Insert {
                 texts,
             )
         }));
-        let mut last = None;
+        let mut last_hours = vec![None; streams.len()];
         let mut extent = self.tenants.get(tenant).copied();
         let start = self.records.len();
         let mut ends = Vec::with_capacity(records.len());
         for row in 0..records.len() {
             let time = resolved.time[row];
             let (stream, service, sender, keep, texts) = &streams[records.stream[row] as usize];
-            // A stream is stored once for each hour in which it has records, so that a query can list the streams of
-            // its range. The comparison with the previous record saves most lookups in the set.
             let hour = unix_hour(Timestamp(time));
-            if last.replace((*stream, hour)) != Some((*stream, hour)) && known.0.insert((tenant.clone(), *stream, hour))
-            {
-                self.streams.text(tenant.as_str());
-                self.streams.text(self.signal.name());
-                self.streams.extend(hour.to_le_bytes());
-                self.streams.extend(stream.to_le_bytes());
-                self.streams.text(&texts.resource);
-                self.streams.text(&texts.scope);
-                self.streams.extend(expiry_seconds(time, longest).to_le_bytes());
+            if last_hours[records.stream[row] as usize].replace(hour) != Some(hour) {
+                self.streams.add(&StreamRow {
+                    tenant: tenant.as_str(),
+                    signal: self.signal,
+                    hour,
+                    stream: *stream,
+                    resource: &texts.resource,
+                    scope: &texts.scope,
+                    expires: expiry_seconds(Timestamp::from_seconds(hour.into()).0, longest),
+                });
             }
             let Insert { signal, collector, .. } = *self;
             let expires = match expiry_seconds(time, keep.for_severity(Severity(resolved.severity[row]))) {
@@ -156,14 +142,8 @@ impl Insert {
     }
 
     /// Like [`Insert::add`], for records that were read from a part.
-    pub fn add_stored(
-        &mut self,
-        tenant: &TenantName,
-        records: &[Record],
-        retention: &TenantRetention<'_>,
-        known: &mut KnownStreams,
-    ) {
-        self.add(tenant, rows::resolve_records(records), retention, known);
+    pub fn add_stored(&mut self, tenant: &TenantName, records: &[Record], retention: &TenantRetention<'_>) {
+        self.add(tenant, rows::resolve_records(records), retention);
     }
 
     /// Gives the request that was added last a hash, by which [`Insert::drop_retries`] finds its copy at another collector.
@@ -218,16 +198,13 @@ impl Insert {
 
     /// The memory that it needs until it is sent.
     pub fn memory_bytes(&self) -> u64 {
-        (self.records.capacity() + self.streams.capacity() + self.records.len() / 2) as u64 + self.marker.memory_bytes()
+        (self.records.capacity() + self.streams.memory_bytes() + self.records.len() / 2) as u64
+            + self.marker.memory_bytes()
     }
 
     /// Sends the records. After an error, any of them may be stored or arrive later, so the next attempt needs another run.
     pub async fn send(&self, client: &Client, run: Run) -> Result<(), ClickHouseError> {
-        // Streams need no run and no commit. A repeated or leftover stream adds no record to any result.
-        if !self.streams.is_empty() {
-            let columns = "tenant String, signal String, hour UInt32, stream UInt64, resource String, scope String, expires UInt32";
-            insert_copies(client, "streams", columns, "", &self.streams).await?;
-        }
+        self.streams.send(client, self.signal).await?;
         insert_rows(client, self.signal.name(), written_columns(self.signal), Some(run), &self.records).await
     }
 
@@ -311,33 +288,10 @@ pub(crate) async fn insert_rows(
     if client.cluster.get().is_none() {
         check_tables(client).await?;
     }
-    let columns =
-        Vec::from_iter(columns.map(|(name, kind, _)| format!("{name} {}", kind.replace('\'', "\\'")))).join(", ");
+    let columns = columns.map(|(name, kind, _)| (name, kind)).collect();
     // The run is part of the statement, not of the encoded rows. A retry can thus send the same bytes in a new run.
-    let run = run.map_or_else(String::new, |run| format!(", toUInt64({})", run.0));
-    let sql = format!("INSERT INTO {} SELECT *{run} FROM input('{columns}') FORMAT RowBinary", client.table(table));
-    client.execute(&sql, Some(tokio::task::block_in_place(|| compressed(rows)))).await
-}
-
-/// Inserts rows with these columns into a small table on every shard. `more` selects the columns that follow them.
-pub(crate) async fn insert_copies(
-    client: &Client,
-    table: &str,
-    columns: &str,
-    more: &str,
-    rows: &[u8],
-) -> Result<(), ClickHouseError> {
-    let table = client.table(table);
-    let copies = client.table("copies");
-    // These tables are sharded by `copy`. Each row is repeated for every number in the view `copies`, so that every
-    // shard receives it.
-    let copy = format!("arrayJoin(assumeNotNull((SELECT groupArray(copy) FROM {copies})))");
-    let sql = format!("INSERT INTO {table} SELECT *, {more}{copy} FROM input('{columns}') FORMAT RowBinary");
-    client.execute(&sql, Some(compressed(rows))).await
-}
-
-pub(crate) fn compressed(rows: &[u8]) -> Bytes {
-    zstd::bulk::compress(rows, 1).expect("compression into memory does not fail").into()
+    let computed = Vec::from_iter(run.map(|run| ("run", format!("toUInt64({})", run.0))));
+    TableInsert { table, columns, computed }.send(client, rows).await
 }
 
 /// Unix time in seconds, as far as ClickHouse's `DateTime` reaches. It is never 0, which would mean no expiry.

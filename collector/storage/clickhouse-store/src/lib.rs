@@ -5,7 +5,7 @@
 //! - a row is visible only if a commit of its run covers it, so an insert that failed half way, or arrives late, shows nothing;
 //! - a record or a sample comes back exactly as it was stored;
 //! - values reach ClickHouse as bound parameters or as rows, never within SQL, and every read of telemetry names one tenant;
-//! - the SQL of a filter may select too much, never too little. The scan tests each fetched record again, and ClickHouse counts only
+//! - the SQL of a filter may select too much, never too little. The scan tests each fetched record again, and ClickHouse aggregates only
 //!   records that surely match;
 //! - a read that lacks anything marks its snapshot as incomplete.
 //!
@@ -13,6 +13,7 @@
 //!
 //! Start at [`Insert`] for writing, and at [`ClickHouseStore`] for reading.
 
+mod body_field;
 mod client;
 mod commits;
 mod condition;
@@ -21,14 +22,19 @@ mod document;
 mod error;
 mod insert;
 mod limits;
+mod pattern;
 mod reader;
 mod requests;
 mod row_binary;
 mod rows;
 mod sample_detail;
 mod sample_insert;
+mod scalar;
 mod schema;
+mod settings;
 mod statement;
+mod stream_insert;
+mod table_insert;
 mod words;
 
 pub use client::{Client, ClientSettings};
@@ -36,7 +42,7 @@ pub use commits::{Commit, Heartbeat, Run, committed_position};
 pub use descriptions::MetricDescription;
 pub use document::{Document, Documents};
 pub use error::ClickHouseError;
-pub use insert::{Insert, KnownStreams};
+pub use insert::Insert;
 pub use reader::{ClickHouseStore, CommittedDelete};
 pub use sample_insert::{KnownSeries, SampleInsert};
-pub use schema::{Deployment, check_shards, is_identifier, prepare, schema};
+pub use schema::{Deployment, check_shards, is_identifier, migrations, prepare, schema};

@@ -26,21 +26,27 @@ pub(crate) const LOG_INTERVAL: Duration = Duration::from_secs(10);
 /// An insert is full with this many bytes of rows, before compression. A lower value makes more parts for ClickHouse to
 /// merge. A higher one holds more memory until the insert has succeeded.
 pub(crate) const INSERT_BYTES: u64 = 16 * MIB;
+/// Inserts are not split into smaller requests than this, whatever a proxy refuses.
+pub(crate) const REQUEST_BYTES_MIN: usize = 16 * 1024;
 /// It is also full with this many tenants, so that its commit stays small.
 pub(crate) const INSERT_TENANTS_MAX: usize = 256;
+/// A writer asks before an insert which streams and series are stored. It continues without the answer after this time.
+pub(crate) const CHECK_TIMEOUT: Duration = Duration::from_secs(1);
+/// It asks for one recent series for each remainder of their ids by this number. That covers each of 2, 3, 4, 6, 8 or 12 shards.
+pub(crate) const WITNESS_COUNT: u64 = 24;
 /// A writer waits this long for a collector that has claimed one of its requests, and then stores its own copy. With a
 /// lower value, a request is stored twice whenever the other collector is that slow to commit. With a higher one, the
 /// claim of a crashed collector delays this writer for longer, and after ten seconds its records count as overdue.
 pub(crate) const CLAIM_WAIT: Duration = Duration::from_secs(6);
 /// How often a waiting writer reads the claims and the commits again.
 pub(crate) const CLAIM_POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// A writer forgets which streams it has stored when it knows this many, and stores them again.
-pub(crate) const KNOWN_STREAMS_MAX: usize = 200_000;
 
-/// Most streams that are listed for a range. With more, conditions on streams stay out of the SQL.
+/// With this many streams in a range, a condition names resources or scopes instead, and ClickHouse finds their streams.
+pub(crate) const NAMED_STREAMS_MAX: usize = 2_000;
+/// Most streams, resources or scopes that are listed for a range. With more, conditions on them stay out of the SQL.
 pub(crate) const LISTED_STREAMS_MAX: usize = 50_000;
 /// Most such lists that a snapshot remembers. Further ones are fetched each time.
-pub(crate) const STREAM_LISTS_MAX: usize = 8;
+pub(crate) const STREAM_LISTS_MAX: usize = 32;
 /// The cache of streams is emptied when their texts have this size.
 pub(crate) const CACHED_STREAMS_BYTES_MAX: u64 = 8 * MIB;
 /// Most streams in one parameter, which ClickHouse limits to 128 KiB.
@@ -53,6 +59,17 @@ pub(crate) const PARAMETERS_MAX: usize = 500;
 pub(crate) const PARAMETER_BYTES_MAX: u64 = 120 * KIB;
 /// A filter with longer SQL stays out of the statement.
 pub(crate) const CONDITION_BYTES_MAX: u64 = 64 * KIB;
+/// With a longer statement, records are fetched instead of aggregated. ClickHouse limits one to 256 KiB.
+pub(crate) const STATEMENT_BYTES_MAX: u64 = 200 * KIB;
+/// A regular expression with more elements, once its repetitions are written out, stays out of the statement. RE2 refuses more than
+/// 1,000 repetitions.
+pub(crate) const PATTERN_ELEMENTS_MAX: u32 = 1_000;
+/// A class of characters with more ranges, such as `\w`, is reduced to ASCII and Hangul. Other texts are then tested here.
+pub(crate) const CLASS_RANGES_MAX: usize = 16;
+/// A group with more numbers than this returns them rounded and counted, instead of one by one.
+pub(crate) const EXACT_VALUES_MAX: usize = 4_096;
+/// A longer row of a summary ends its query.
+pub(crate) const SUMMARY_ROW_BYTES_MAX: u64 = 64 * MIB;
 
 /// Counts are read and passed on in portions of about this size.
 pub(crate) const PORTION_BYTES: u64 = 512 * KIB;
@@ -77,12 +94,14 @@ pub(crate) const NUMBERS_PER_PARAMETER_MAX: usize = 4_000;
 /// A writer forgets which series it has stored when it knows this many, and stores them again. A series counts once for
 /// each hour and kind. With more active series than this, labels are written with most inserts.
 pub(crate) const KNOWN_SERIES_MAX: usize = 1_800_000;
-/// Most series whose samples are fetched at once. Fewer are taken for a long range.
-pub(crate) const SERIES_PER_READ_MAX: usize = 2_000;
-/// Such a read aims at this many samples, if a series has one every 15 seconds.
-pub(crate) const SAMPLES_PER_READ: i64 = 200_000;
-/// A longer response is dropped, and fewer series are fetched.
-pub(crate) const SAMPLES_BYTES_MAX: u64 = 16 * MIB;
+/// Most series whose samples one statement selects. Their ids stay below the megabyte that proxies commonly allow.
+pub(crate) const SERIES_PER_LOAD_MAX: usize = 32_000;
+/// Such a statement aims at this many samples, if a series has one every 15 seconds. Each further one reads its metrics again.
+pub(crate) const SAMPLES_PER_LOAD: u64 = 2_500_000;
+/// Once its series take this much compressed, the rest of its response is dropped.
+pub(crate) const LOAD_BYTES_MAX: u64 = 16 * MIB;
+/// A snapshot keeps this much of such series, outside the query's memory. Those that were used longest ago are loaded again if needed.
+pub(crate) const LOADS_BYTES_MAX: u64 = 40 * MIB;
 /// A longer list of series fails its query.
 pub(crate) const SERIES_BYTES_MAX: u64 = 256 * MIB;
 /// ClickHouse ends a read of series after this time. The deadline of the query ends it sooner, by closing the connection.

@@ -7,10 +7,13 @@
 mod counts;
 mod deletes;
 mod families;
+mod plan;
 mod records;
 mod remote_spans;
+mod sample;
 mod series;
 mod streams;
+mod summaries;
 
 pub use deletes::CommittedDelete;
 

@@ -11,10 +11,10 @@
 use crate::client::{Client, Shards};
 use crate::commits::{Run, read_runs};
 use crate::error::ClickHouseError;
-use crate::insert::compressed;
 use crate::limits::{CLAIM_POLL_INTERVAL, CLAIM_WAIT, NUMBERS_PER_PARAMETER_MAX};
 use crate::row_binary::RowReader;
 use crate::statement::{Parameters, Statement};
+use crate::table_insert::TableInsert;
 use basics::Timestamp;
 use model::CollectorId;
 use std::collections::{HashMap, HashSet};
@@ -97,9 +97,7 @@ async fn store(
         rows.extend([received.0.cast_unsigned(), sequence, run.0].map(u64::to_le_bytes).as_flattened());
     }
     let columns = "hash UInt64, checksum UInt64, received Int64, sequence UInt64, run UInt64";
-    let sql =
-        format!("INSERT INTO {} SELECT *, now() FROM input('{columns}') FORMAT RowBinary", client.table("requests"));
-    if rows.is_empty() { Ok(()) } else { client.execute(&sql, Some(compressed(&rows))).await }
+    TableInsert::new("requests", columns).with("stored", "now()").send(client, &rows).await
 }
 
 /// The copies that other collectors received within `window`, each by its hash and the time of its arrival.

@@ -85,6 +85,23 @@ impl<'a> RowReader<'a> {
         str::from_utf8(self.bytes()?).ok()
     }
 
+    /// Passes over a value of one of the types that inserts have.
+    pub(crate) fn skip(&mut self, kind: &str) -> Option<()> {
+        let bytes = match kind {
+            "UInt8" => 1,
+            "UInt32" | "DateTime('UTC')" => 4,
+            "UInt64" | "Int64" | "Float64" | "FixedString(8)" | "DateTime64(9, 'UTC')" => 8,
+            "FixedString(16)" => 16,
+            "String" | "LowCardinality(String)" | "Array(UInt8)" => self.length()?,
+            "Array(UInt64)" => 8 * self.length()?,
+            "Map(LowCardinality(String), String)" => {
+                return self.list(|entry| entry.bytes().and(entry.bytes())).map(drop);
+            }
+            _ => return None,
+        };
+        self.0.split_off(..bytes).map(drop)
+    }
+
     /// Reads rows up to the first that is cut or invalid, and stays before that one.
     pub(crate) fn whole_rows<T>(&mut self, mut row: impl FnMut(&mut RowReader<'a>) -> Option<T>) -> Vec<T> {
         std::iter::from_fn(|| {

@@ -168,6 +168,11 @@ impl<'a> Row<'a> {
         Row { time: 1, sequence: number, collector: CollectorId(0), ..self }
     }
 
+    /// Like [`Row::numbered`], for probes that keep their times, and are numbered in the order of those.
+    pub(crate) fn numbered_in_time(self, number: u64) -> Row<'a> {
+        Row { sequence: number, collector: CollectorId(0), ..self }
+    }
+
     pub(crate) fn position(&self) -> RecordPosition {
         RecordPosition { time: Timestamp(self.time), sequence: self.sequence, collector: self.collector }
     }

@@ -1,13 +1,14 @@
 //! Writes samples and exemplars as [`Insert`](crate::Insert) writes records: rows that no query sees, and then a [`Commit`].
 
-use crate::client::Client;
+use crate::client::{Client, Shards};
 use crate::commits::{Commit, CommittedRun, Run, Subject};
 use crate::error::ClickHouseError;
 use crate::insert::{GRACE, insert_rows, unix_seconds};
-use crate::limits::{INSERT_BYTES, KNOWN_SERIES_MAX};
+use crate::limits::{CHECK_TIMEOUT, INSERT_BYTES, KNOWN_SERIES_MAX, WITNESS_COUNT};
 use crate::row_binary::RowWriter;
 use crate::sample_detail::{write_histogram, write_labels};
 use crate::schema::{SAMPLES, SERIES};
+use crate::statement::{Parameters, Statement};
 use basics::{TenantName, TextHash, Timestamp};
 use metric_store::{FetchedSeries, stored_hash};
 use model::{CollectorId, LabelSet, NAME_LABEL, SampleValue, Telemetry};
@@ -23,7 +24,45 @@ pub(crate) const HOUR_MS: i64 = 3_600_000;
 
 /// The rows of `series` that a writer has stored, by their hashes.
 #[derive(Debug, Default)]
-pub struct KnownSeries(HashSet<u64, TextHash>);
+pub struct KnownSeries {
+    hashes: HashSet<u64, TextHash>,
+    /// Some recent ones. If one is gone, the table may have been emptied.
+    witnesses: BTreeMap<u64, SeriesKey>,
+}
+
+#[derive(Debug)]
+struct SeriesKey {
+    tenant: TenantName,
+    name: String,
+    id: u64,
+    hour: i64,
+}
+
+impl KnownSeries {
+    /// Forgets all rows if ClickHouse has lost one of some recent ones. Call it before each insert.
+    pub async fn verify(&mut self, client: &Client) {
+        if self.witnesses.is_empty() {
+            return;
+        }
+        let mut parameters = Parameters::default();
+        let sql = format!(
+            "SELECT DISTINCT series, hour FROM {} WHERE tenant IN {} AND name IN {} AND series IN {} AND hour IN {}",
+            client.table("series"),
+            parameters.texts(self.witnesses.values().map(|key| key.tenant.as_str())),
+            parameters.texts(self.witnesses.values().map(|key| key.name.as_str())),
+            parameters.list("UInt64", self.witnesses.values().map(|key| key.id)),
+            parameters.list("Int64", self.witnesses.values().map(|key| key.hour)),
+        );
+        let statement = Statement { sql, parameters };
+        let read = client.look_up(&statement, Shards::All, |row| Some((row.u64()?, row.i64()?)));
+        // After an error, the next insert checks again.
+        if let Ok(Ok(found)) = tokio::time::timeout(CHECK_TIMEOUT, read).await
+            && !self.witnesses.values().all(|key| found.contains(&(key.id, key.hour)))
+        {
+            *self = KnownSeries::default();
+        }
+    }
+}
 
 /// Samples that arrived together, encoded.
 #[derive(Debug)]
@@ -52,8 +91,8 @@ impl SampleInsert {
         known: &mut KnownSeries,
     ) {
         // Forgetting is safe. It only costs repeated rows in `series`, which ClickHouse merges.
-        if known.0.len() >= KNOWN_SERIES_MAX {
-            known.0.clear();
+        if known.hashes.len() >= KNOWN_SERIES_MAX {
+            *known = KnownSeries::default();
         }
         let mut detail = Vec::new();
         let extent = self.tenants.get(tenant).copied();
@@ -109,8 +148,12 @@ impl SampleInsert {
         let has_changed = series.listed != Some((hour, kind));
         series.listed = Some((hour, kind));
         if has_changed
-            && series.known.0.insert(xxh3_64_with_seed(key.as_flattened(), xxh3_64(tenant.as_str().as_bytes())))
+            && series.known.hashes.insert(xxh3_64_with_seed(key.as_flattened(), xxh3_64(tenant.as_str().as_bytes())))
         {
+            series
+                .known
+                .witnesses
+                .insert(id % WITNESS_COUNT, SeriesKey { tenant: tenant.clone(), name: name.to_owned(), id, hour });
             self.series.text(tenant.as_str());
             self.series.text(name);
             self.series.extend(hour.to_le_bytes());

@@ -12,8 +12,10 @@ use crate::statement::{Parameters, Statement};
 use model::Signal;
 use std::sync::atomic::Ordering;
 
-/// The version of the tables.
+/// The version of the tables. It changes only when earlier collectors can no longer use them.
 pub(crate) const VERSION: u32 = 1;
+/// The number of the latest of the [`migrations`]. A collector works with any revision of its version.
+const REVISION: u32 = 1;
 /// The first version of ClickHouse whose text index is not experimental.
 pub(crate) const SERVER_VERSION_MIN: (u32, u32) = (26, 2);
 
@@ -105,6 +107,31 @@ pub enum Deployment<'a> {
     Replicas(&'a str),
 }
 
+impl<'a> Deployment<'a> {
+    fn cluster(self) -> Option<&'a str> {
+        match self {
+            Deployment::Server => None,
+            Deployment::Shards(cluster) | Deployment::Replicas(cluster) => Some(cluster),
+        }
+    }
+
+    fn on_cluster(self) -> String {
+        match self {
+            Deployment::Server | Deployment::Shards(_) => String::new(),
+            Deployment::Replicas(cluster) => format!(" ON CLUSTER `{cluster}`"),
+        }
+    }
+
+    fn deleted_table(self, database: &str) -> String {
+        format!("`{database}`.deleted{}", if self == Deployment::Server { "" } else { "_local" })
+    }
+
+    fn version_view(self) -> String {
+        let cluster = self.cluster().unwrap_or_default();
+        format!("SELECT toUInt32({VERSION}) AS version, '{cluster}' AS cluster, toUInt32({REVISION}) AS revision")
+    }
+}
+
 struct Table {
     name: &'static str,
     columns: Vec<String>,
@@ -137,11 +164,8 @@ pub fn is_identifier(name: &str) -> bool {
 
 /// The statements that create the database with its tables and views. They can be repeated. Names must pass [`is_identifier`].
 pub fn schema(database: &str, deployment: Deployment<'_>) -> Vec<String> {
-    let (cluster, on_cluster) = match deployment {
-        Deployment::Server => (None, String::new()),
-        Deployment::Shards(cluster) => (Some(cluster), String::new()),
-        Deployment::Replicas(cluster) => (Some(cluster), format!(" ON CLUSTER `{cluster}`")),
-    };
+    let cluster = deployment.cluster();
+    let on_cluster = deployment.on_cluster();
     let create = |kind: &str, name: &str| format!("CREATE {kind} IF NOT EXISTS `{database}`.{name}{on_cluster}");
     let mut all = vec![format!("CREATE DATABASE IF NOT EXISTS `{database}`{on_cluster}")];
     for Table { name, columns, engine: (engine, argument), layout, sharded_by } in tables() {
@@ -152,7 +176,11 @@ pub fn schema(database: &str, deployment: Deployment<'_>) -> Vec<String> {
         // The compare-and-swap of documents needs ClickHouse to drop the second insert of a version. Replicated tables
         // deduplicate by default; other tables only with this setting.
         let window = if name == "documents" { ", non_replicated_deduplication_window = 1000" } else { "" };
-        all.push(format!("{table} (\n    {columns}\n)\nENGINE = {engine}\n{layout}\nSETTINGS {DURABLE}{window}"));
+        // All rows of such a partition expire within a day, so ClickHouse need not rewrite its parts for that.
+        let expiry = if layout.contains("toDate(expires)") { ", ttl_only_drop_parts = 1" } else { "" };
+        all.push(format!(
+            "{table} (\n    {columns}\n)\nENGINE = {engine}\n{layout}\nSETTINGS {DURABLE}{window}{expiry}"
+        ));
         all.extend(cluster.map(|cluster| {
             let engine = format!("Distributed('{cluster}', '{database}', '{local}', {sharded_by})");
             format!("{} AS `{database}`.{local}\nENGINE = {engine}", create("TABLE", name))
@@ -165,16 +193,25 @@ pub fn schema(database: &str, deployment: Deployment<'_>) -> Vec<String> {
         |name| format!("assumeNotNull((SELECT sum(shard_weight) FROM system.clusters WHERE cluster = '{name}' AND replica_num = 1))"),
     );
     all.push(format!("{} AS\nSELECT toUInt32(arrayJoin(range({copies}))) AS copy", create("VIEW", "copies")));
-    let deleted = format!("`{database}`.deleted{}", if cluster.is_some() { "_local" } else { "" });
+    let deleted = deployment.deleted_table(database);
     for (name, signal) in [("otel_logs", Signal::Logs), ("otel_traces", Signal::Spans)] {
         all.push(format!("{} AS\n{}", create("VIEW", name), view(database, &deleted, signal)));
     }
     all.push(format!("{} AS\n{}", create("VIEW", "metrics"), view_of_samples(database, &deleted)));
     // This view is created last, so its presence proves that all tables exist. An interrupted creation is repeated.
-    let view = create("VIEW", "schema_version");
-    let cluster = cluster.unwrap_or_default();
-    all.push(format!("{view} AS\nSELECT toUInt32({VERSION}) AS version, '{cluster}' AS cluster"));
+    all.push(format!("{} AS\n{}", create("VIEW", "schema_version"), deployment.version_view()));
     all
+}
+
+/// The statements that bring existing tables to the latest revision. They can be repeated, also while collectors run.
+pub fn migrations(database: &str, deployment: Deployment<'_>) -> Vec<String> {
+    let views = [
+        // Revision 1: a delete hides only the series of its own tenant.
+        ("metrics", view_of_samples(database, &deployment.deleted_table(database))),
+        ("schema_version", deployment.version_view()),
+    ];
+    let on_cluster = deployment.on_cluster();
+    views.map(|(name, sql)| format!("CREATE OR REPLACE VIEW `{database}`.{name}{on_cluster} AS\n{sql}")).into()
 }
 
 fn tables() -> [Table; 11] {
@@ -188,7 +225,7 @@ fn tables() -> [Table; 11] {
             name: "samples",
             columns: SAMPLES.into_iter().chain([RUN]).map(define_column).collect(),
             engine: ("MergeTree", ""),
-            layout: "PARTITION BY intDiv(time, 86400000)\nORDER BY (tenant, name, intDiv(time, 3600000), series, time)\nTTL expires",
+            layout: "PARTITION BY (intDiv(time, 86400000), toDate(expires))\nORDER BY (tenant, name, intDiv(time, 3600000), series, time)\nTTL expires",
             sharded_by: "series",
         },
         Table {
@@ -310,7 +347,7 @@ fn records_table(signal: Signal) -> Table {
         name: signal.name(),
         columns: columns.map(define_column).chain(indexes).collect(),
         engine: ("MergeTree", ""),
-        layout: "PARTITION BY toDate(time)\nORDER BY (tenant, time)\nTTL expires",
+        layout: "PARTITION BY (toDate(time), toDate(expires))\nORDER BY (tenant, time)\nTTL expires",
         sharded_by: match signal {
             Signal::Logs => "cityHash64(collector, sequence)",
             Signal::Spans => "cityHash64(trace_id)",
@@ -372,7 +409,7 @@ fn view_of_samples(database: &str, deleted: &str) -> String {
          WHERE kind = 0 AND sequence < committed.2[indexOf(committed.1, run)] AND expires > now()\n        \
          AND reinterpretAsUInt64(value) != 0x7ff0000000000002\n        \
          AND NOT arrayExists(one -> time BETWEEN one.2 AND one.3 AND sequence < one.4\n            \
-         AND (one.1, series) IN (SELECT run, id FROM {deleted} WHERE signal = 'metrics'), deletes)\n    \
+         AND (one.1, tenant, series) IN (SELECT run, tenant, id FROM {deleted} WHERE signal = 'metrics'), deletes)\n    \
          GROUP BY tenant, name, series, time\n\
          ) AS visible\n\
          JOIN (SELECT tenant, name, series, any(labels) AS labels FROM `{database}`.series GROUP BY tenant, name, series) AS named\n\
@@ -389,7 +426,8 @@ pub async fn prepare(client: &Client) -> Result<(), ClickHouseError> {
     }
     match check_tables(client).await {
         Err(ClickHouseError::NoTable(_)) => {}
-        checked => return checked,
+        Err(error) => return Err(error),
+        Ok(()) => return migrate(client).await,
     }
     // Behind a load balancer, tables on one server would hold a random share of the records.
     if let Some(cluster) =
@@ -403,6 +441,34 @@ pub async fn prepare(client: &Client) -> Result<(), ClickHouseError> {
     }
     tracing::info!(database = client.database(), "tables created in ClickHouse");
     check_tables(client).await
+}
+
+/// Applies the [`migrations`] on a single server, once for each client. Where it cannot, it tells the operator how to.
+async fn migrate(client: &Client) -> Result<(), ClickHouseError> {
+    // The first tables have no such column.
+    let sql = format!(
+        "SELECT JSONExtractUInt(formatRow('JSONEachRow', *), 'revision') FROM {}",
+        client.table("schema_version")
+    );
+    let revisions = client.look_up(&Statement::plain(sql), Shards::All, |row| row.u64()).await?;
+    if revisions.iter().all(|revision| *revision >= REVISION.into())
+        || client.has_tried_migrations.swap(true, Ordering::Relaxed)
+    {
+        return Ok(());
+    }
+    let advice = "the tables in ClickHouse have an earlier revision; run the SQL of `outrigger data clickhouse-schema --upgrade`";
+    if let Some(cluster) = client.cluster() {
+        tracing::warn!(cluster, "{advice}");
+        return Ok(());
+    }
+    for sql in migrations(client.database(), Deployment::Server) {
+        if let Err(error) = client.execute(&sql, None).await {
+            tracing::warn!(error = basics::error_chain(&error), "{advice}");
+            return Ok(());
+        }
+    }
+    tracing::info!(revision = REVISION, "tables upgraded in ClickHouse");
+    Ok(())
 }
 
 /// Runs a query and returns the text in its first row.

@@ -1,6 +1,6 @@
 //! SQL with bound parameters.
 
-use crate::limits::{NUMBERS_PER_PARAMETER_MAX, PARAMETER_BYTES_MAX, PARAMETERS_MAX};
+use crate::limits::{NUMBERS_PER_PARAMETER_MAX, PARAMETER_BYTES_MAX, PARAMETERS_MAX, STATEMENT_BYTES_MAX};
 use std::fmt::Display;
 
 /// The last time that is sent as a bound, in 2096. Later ones overflow ClickHouse's dates, and no record has one.
@@ -18,6 +18,11 @@ pub(crate) struct Statement {
 }
 
 impl Statement {
+    /// Whether ClickHouse accepts its length and its values.
+    pub(crate) fn fits(&self) -> bool {
+        self.sql.len() as u64 <= STATEMENT_BYTES_MAX && self.parameters.fit()
+    }
+
     /// A statement without parameters.
     pub(crate) fn plain(sql: impl Into<String>) -> Statement {
         Statement { sql: sql.into(), parameters: Parameters::default() }
@@ -41,6 +46,11 @@ impl Parameters {
     /// `kind` is the number's type in ClickHouse.
     pub(crate) fn number(&mut self, kind: &str, number: impl Display) -> String {
         self.add(kind, number.to_string())
+    }
+
+    /// Sends the bits, since ClickHouse may read a decimal number one bit off.
+    pub(crate) fn double(&mut self, number: f64) -> String {
+        format!("reinterpretAsFloat64({})", self.number("UInt64", number.to_bits()))
     }
 
     /// `kind` is the type of the numbers in ClickHouse.
@@ -75,9 +85,17 @@ impl Parameters {
     }
 
     fn add(&mut self, kind: &str, value: String) -> String {
-        self.0.push(value);
-        format!("{{p{}:{kind}}}", self.0.len() - 1)
+        let index = self.0.iter().position(|known| *known == value).unwrap_or(self.0.len());
+        if index == self.0.len() {
+            self.0.push(value);
+        }
+        format!("{{p{index}:{kind}}}")
     }
+}
+
+/// The SQL for `body`, in which `name` stands for `value`. Unlike with an alias, ClickHouse analyses that value only once.
+pub(crate) fn bind(name: &str, value: &str, body: &str) -> String {
+    format!("arrayMap({name} -> {body}, [{value}])[1]")
 }
 
 /// Escapes all but letters and digits, which suits a text alone and within a list, and leaves no line break.

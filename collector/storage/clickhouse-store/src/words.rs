@@ -115,7 +115,7 @@ impl RequiredWords {
 }
 
 /// Whether a text equals a number that may be stored with other words, as `1e3` equals 1000.
-fn is_respelled_number(text: &str) -> bool {
+pub(crate) fn is_respelled_number(text: &str) -> bool {
     match Literal::number(text) {
         Some(Literal::Int(whole)) => whole.unsigned_abs() >= 1 << 53 || whole.to_string() != text,
         Some(Literal::Number(number)) => number.fract() == 0.0 || Value::Double(number).to_string() != text,

@@ -1,12 +1,13 @@
 //! The seam to a database that holds the records of all collectors in place of parts.
 //!
 //! The database selects records by a filter as well as it can, and returns them as batches, the newest first. All else is the same
-//! as for the head: the scan tests each record, and the query's accumulator takes the matches. A query that only counts has the database
-//! group the records first ([`ExternalPages::count`]), and scans those that are left.
+//! as for the head: the scan tests each record, and the query's accumulator takes the matches. A query that aggregates has the database
+//! group the records first ([`ExternalPages::count`], [`ExternalPages::summarize`]), and scans those that are left.
 //!
 //! Start at [`ExternalRecords::select`].
 
 use crate::slot_counts::SlotCounts;
+use crate::summary::{GroupSummary, SummaryRequest};
 use crate::traffic::Family;
 use basics::{TenantId, Timestamp};
 use engine::{Batch, ExternalDeleteError};
@@ -15,6 +16,9 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::sync::Arc;
 use std::time::Duration;
+
+/// In 2020. Some zones had odd offsets in 1970.
+const MODERN_TIME: Timestamp = Timestamp(1_600_000_000_000_000_000);
 
 /// A database with the records of all collectors.
 pub trait ExternalStore: Debug + Send + Sync {
@@ -65,6 +69,27 @@ pub trait ExternalPages: Debug + Send + Sync {
         take: TakeCounts<'_>,
     ) -> Result<(), FetchError>;
 
+    /// Aggregates matches by group and time slot, and passes any number of groups to `take` in portions. Returns the records that it
+    /// could not judge or measure, which must be scanned.
+    fn summarize(
+        &self,
+        request: &SummaryRequest,
+        slots: &TimeSlots,
+        evaluate: RecordPredicate<'_>,
+        watch: &dyn FetchWatch,
+        take: TakeSummaries<'_>,
+    ) -> Result<Option<Box<dyn ExternalPages>>, FetchError>;
+
+    /// Like [`ExternalPages::keep_longest`], for the `count` matches of the lowest rank. A record's rank is the finaliser of SplitMix64
+    /// of its sequence, after an exclusive or with the salt of its collector.
+    fn keep_sample(
+        &self,
+        count: usize,
+        salts: &BTreeMap<CollectorId, u64>,
+        evaluate: RecordPredicate<'_>,
+        watch: &dyn FetchWatch,
+    ) -> Result<(Box<dyn ExternalPages>, u64), FetchError>;
+
     /// Leaves out matches that are shorter than the `count` longest spans, or than the longest spans of `count` traces. Returns the
     /// other records, and the number of those matches. After an error, all records must be read instead.
     fn keep_longest(
@@ -106,6 +131,9 @@ pub type RecordPredicate<'a> = &'a dyn Fn(&Filter, &[Batch]) -> Result<Vec<bool>
 
 /// Takes a portion of counts. An error ends the counting.
 pub type TakeCounts<'a> = &'a mut dyn FnMut(Counts) -> Result<(), FetchError>;
+
+/// Takes groups, and a batch with one record for each. An error ends the aggregation.
+pub type TakeSummaries<'a> = &'a mut dyn FnMut(&Batch, &[GroupSummary]) -> Result<(), FetchError>;
 
 /// The records that a scan wants.
 #[derive(Clone, Copy)]
@@ -244,7 +272,9 @@ impl TimeSlots {
     pub fn from_steps(steps: &[model::TimeStep]) -> TimeSlots {
         // The days of all time zones begin at quarters of an hour.
         let of_zones = steps.iter().any(|step| !step.is_even()).then_some(Duration::from_secs(15 * 60));
-        TimeSlots::dividing(Timestamp(0), steps.iter().map(|step| step.width).chain(of_zones))
+        // A fixed offset can be any number of minutes.
+        let offsets = steps.iter().map(|step| Duration::from_nanos(step.start(MODERN_TIME).0.unsigned_abs()));
+        TimeSlots::dividing(Timestamp(0), steps.iter().map(|step| step.width).chain(of_zones).chain(offsets))
     }
 }
 

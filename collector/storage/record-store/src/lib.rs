@@ -28,6 +28,7 @@ mod spans;
 mod sql_view;
 mod store;
 mod streams;
+mod summary;
 pub mod traffic;
 
 pub use assemble::{NewRecords, ResolvedRecords, build_batches, first_sequence_at, position_from_sequence};
@@ -42,10 +43,11 @@ pub use engine::{
 };
 pub use external::{
     CountedBatch, CountedGroup, Counts, ExternalPages, ExternalRecords, ExternalStore, FetchError, FetchWatch,
-    Grouping, Longest, Page, PageRequest, RecordPredicate, Selection, SpanCounts, TakeCounts, TimeSlots,
+    Grouping, Longest, Page, PageRequest, RecordPredicate, Selection, SpanCounts, TakeCounts, TakeSummaries, TimeSlots,
 };
 pub use patterns::{PatternSummary, PatternText, RowPattern, RowPatterns, SlotCount, is_plain_shape, row_message};
 pub use slot_counts::SlotCounts;
 pub use snapshot::{CollectorView, Snapshot};
 pub use sql_view::{SQL_MACROS, sql_view};
 pub use store::{DELETE_RECORDS_MAX, RecordStore, days_left};
+pub use summary::{Aggregation, GroupSummary, Measure, NumberKind, Numbers, SUM_PIECE_BITS, SummaryRequest};

@@ -2,7 +2,7 @@
 
 use crate::failure::Failure;
 use clap::Args;
-use collector::clickhouse_schema::{Deployment, is_identifier, schema};
+use collector::clickhouse_schema::{Deployment, is_identifier, migrations, schema};
 
 /// The options of `data clickhouse-schema`.
 #[derive(Debug, Args)]
@@ -16,6 +16,9 @@ pub(crate) struct ClickhouseSchemaArgs {
     /// Use replicated tables, which need ClickHouse Keeper; run the SQL on one server
     #[arg(long, requires = "cluster")]
     replicated: bool,
+    /// Print the SQL that upgrades existing tables instead
+    #[arg(long)]
+    upgrade: bool,
 }
 
 /// Prints the statements, each followed by a semicolon and an empty line.
@@ -25,7 +28,8 @@ pub(crate) fn clickhouse_schema(args: &ClickhouseSchemaArgs) -> Result<(), Failu
         Some(cluster) if args.replicated => Deployment::Replicas(cluster),
         Some(cluster) => Deployment::Shards(cluster),
     };
-    crate::terminal::print(&(schema(&args.database, deployment).join(";\n\n") + ";\n"))
+    let statements = if args.upgrade { migrations } else { schema };
+    crate::terminal::print(&(statements(&args.database, deployment).join(";\n\n") + ";\n"))
 }
 
 fn identifier(name: &str) -> Result<String, &'static str> {

@@ -13,14 +13,14 @@ use super::{LineSteps, label_columns, label_keys};
 use crate::limits::{ENTRY_BYTES, PIPES_GRACE};
 use crate::pipeline::{self, View, load_fields, position_in};
 use crate::rollups::{self, CountedGroups};
-use crate::scan::{Accumulator, HeldMemory, Matches, ParallelAccumulator, Scan, Window};
+use crate::scan::{Accumulator, HeldMemory, Matches, ParallelAccumulator, Scan, SummaryAccumulator, Window};
 use crate::work::Work;
 use basics::{Reservation, TextHash};
 use engine::KeyLocation;
 use filter::{CompiledFilter, CutShort, QueryError, QueryGuard, Stop};
 use logql::{Grouping, Keys, LabelKind, LabelSource, LogQuery, Plan, RangeFunction, Statistic, stream_labels};
 use model::{Field, LabelSet, Level, Severity, TimeRange, UNNAMED_SERVICE};
-use record_store::{RecordColumns, Snapshot, TimeSlots};
+use record_store::{GroupSummary, RecordColumns, Snapshot, SummaryRequest, TimeSlots};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
@@ -141,7 +141,14 @@ fn count_once(
     )?;
     let mut total = Counter::new(request, summarized)?;
     let counted = total.take_rollups(&mut scan, guard);
-    let (outputs, mut progress) = scan.in_any_order(guard, || Counter::new(request, summarized))?;
+    let make = || Counter::new(request, summarized);
+    let (of_database, first) = match total.summary_request(snapshot, guard) {
+        Some(summary) => scan.summarize(&summary, &total.slots(), guard, make)?,
+        None => Default::default(),
+    };
+    let (mut outputs, second) = scan.in_any_order(guard, make)?;
+    outputs.extend(of_database);
+    let mut progress = first.and(second);
     scan.sources.close_all();
     let will_repeat = matches!(request.function, RangeFunction::OfEach(statistic) if can_be_summarized(statistic));
     if will_repeat && summarized.is_none() && progress.stop == Some(Stop::OUT_OF_MEMORY) {
@@ -290,6 +297,24 @@ impl Table {
         Ok(())
     }
 
+    /// Adds `count` lines with the same value.
+    fn add_repeated(
+        &mut self,
+        series: usize,
+        cell: Cell,
+        value: f64,
+        count: u64,
+        held: &mut HeldMemory<'_>,
+    ) -> Result<(), Stop> {
+        self.add(series, cell, value, held)?;
+        if count > 1
+            && let Some((_, statistic)) = &mut self.lines[series].last
+        {
+            *statistic = statistic.and(WindowStats::from_repeated(value, count - 1));
+        }
+        Ok(())
+    }
+
     fn add_sample(&mut self, series: usize, cell: Cell, sample: Sample, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         if let Some(statistic) = self.summarized {
             let summaries = &mut self.lines[series].summaries;
@@ -352,13 +377,47 @@ impl<'a> Counter<'a> {
         matches!(self.request.function, RangeFunction::Count | RangeFunction::Rate)
     }
 
+    fn slots(&self) -> TimeSlots {
+        let windows = self.request.windows;
+        TimeSlots::dividing(windows.range().end, [windows.step, windows.length])
+    }
+
+    /// How a database groups the lines of a `| json` by all labels that are read; `None` for other plans.
+    fn summary_request(&self, snapshot: &Snapshot, guard: &QueryGuard) -> Option<SummaryRequest> {
+        let steps = &self.columns.as_ref()?.steps;
+        let needs_order = matches!(self.request.function, RangeFunction::OfEach(_));
+        if !snapshot.has_external() || needs_order || steps.grouped.is_none() || !steps.is_plain_json() {
+            return None;
+        }
+        // An attribute or a stream may have a label of the same name, which then hides the parsed one.
+        let known =
+            |label: &str| self.sources.iter().find(|(name, _)| *name == label).map(|(_, source)| source.clone());
+        let names =
+            steps.labels.iter().map(|name| &**name).filter(|name| known(name).is_none() && !name.starts_with("__"));
+        let keys = label_keys(snapshot, names, self.request.windows.range(), guard)
+            .ok()
+            .filter(|keys| !keys.has_too_many())?;
+        let mut request = SummaryRequest::default();
+        for label in &steps.labels {
+            match known(label).unwrap_or_else(|| keys.source(label)) {
+                LabelSource::Service => request.fields.push(Field::Service),
+                LabelSource::Level => request.fields.push(Field::Level),
+                LabelSource::Fields(fields) => {
+                    request.fields.extend(fields);
+                    request.json_labels.push(label.clone());
+                }
+            }
+        }
+        Some(request)
+    }
+
     /// Removes from the scan the row groups whose rollups answer the request.
     fn take_rollups(&self, scan: &mut Scan, guard: &QueryGuard) -> Vec<CountedGroups> {
         if !self.counts_lines() || self.needs_entries() {
             return Vec::new();
         }
         let windows = self.request.windows;
-        let slots = TimeSlots::dividing(windows.range().end, [windows.step, windows.length]);
+        let slots = self.slots();
         let of_streams = (*self.request.grouping == Grouping::Streams).then_some(Field::ScopeName);
         let fields =
             Vec::from_iter(self.fields.iter().cloned().chain([Field::Service, Field::Level]).chain(of_streams));
@@ -469,11 +528,11 @@ impl<'a> Counter<'a> {
     fn add_steps(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let counts_lines = self.counts_lines();
         let Some(columns) = &mut self.columns else {
-            return self.add_entries(matches, &SelectedMatches::all(matches).undecided, held, guard);
+            return self.add_entries(matches, &SelectedMatches::all(matches).undecided, &[], held, guard);
         };
         let selected = columns.select(matches, held, guard)?;
         if columns.steps.grouped.is_none() || selected.passed.is_empty() {
-            return self.add_entries(matches, &[selected.passed, selected.undecided].concat(), held, guard);
+            return self.add_entries(matches, &[selected.passed, selected.undecided].concat(), &[], held, guard);
         }
         let cells = matches.columns().read(|stored| self.request.windows.cells(stored.batch()))?;
         let needs_positions = matches!(self.request.function, RangeFunction::OfEach(_));
@@ -488,7 +547,7 @@ impl<'a> Counter<'a> {
                 None => self.table.add(series, cell, value, held)?,
             }
         }
-        self.add_entries(matches, &selected.undecided, held, guard)
+        self.add_entries(matches, &selected.undecided, &[], held, guard)
     }
 
     #[expect(clippy::cast_precision_loss, reason = "a line has fewer than 2^52 bytes")]
@@ -496,6 +555,7 @@ impl<'a> Counter<'a> {
         &mut self,
         matches: &Matches<'_>,
         rows: &[usize],
+        summaries: &[GroupSummary],
         held: &mut HeldMemory<'_>,
         guard: &QueryGuard,
     ) -> Result<(), Stop> {
@@ -524,7 +584,13 @@ impl<'a> Counter<'a> {
             if let RangeFunction::OfEach(_) = function {
                 self.table.add_sample(series, cell, (record.position, value), held)?;
             } else {
-                self.table.add(series, cell, value, held)?;
+                self.table.add_repeated(
+                    series,
+                    cell,
+                    value,
+                    summaries.get(row).map_or(1, |summary| summary.records),
+                    held,
+                )?;
             }
         }
         Ok(())
@@ -534,6 +600,18 @@ impl<'a> Counter<'a> {
 impl Accumulator for Counter<'_> {
     fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         if self.needs_entries() { self.add_steps(matches, held, guard) } else { self.add_columns(matches, held, guard) }
+    }
+}
+
+impl SummaryAccumulator for Counter<'_> {
+    fn add_summaries(
+        &mut self,
+        matches: &Matches<'_>,
+        summaries: &[GroupSummary],
+        held: &mut HeldMemory<'_>,
+        guard: &QueryGuard,
+    ) -> Result<(), Stop> {
+        self.add_entries(matches, &Vec::from_iter(matches.rows()), summaries, held, guard)
     }
 }
 

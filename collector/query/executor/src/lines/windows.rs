@@ -99,6 +99,11 @@ impl WindowStats {
         WindowStats { count: 1.0, sum: CompensatedSum::new(value), min: value, max: value }
     }
 
+    pub(super) fn from_repeated(value: f64, count: u64) -> WindowStats {
+        let count = count as f64;
+        WindowStats { count, sum: CompensatedSum::new(value * count), min: value, max: value }
+    }
+
     #[inline]
     pub(super) fn add(&mut self, value: f64) {
         self.count += 1.0;

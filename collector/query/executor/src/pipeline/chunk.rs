@@ -23,7 +23,7 @@ use std::sync::Arc;
 pub(super) struct Chunk<'a> {
     /// The number of each row in its batch or table.
     pub(super) rows: Vec<usize>,
-    /// How many records each row stands for. More than one only for pipes that do nothing but count.
+    /// How many records each row stands for. More than one only for rollups and summaries.
     pub(super) weights: Vec<u64>,
     columns: Vec<(&'a Field, Column<'a>)>,
 }

@@ -17,11 +17,13 @@ use super::{PipelineRequest, Plan, groups_for_pipe, rate_range};
 use crate::found_rows::FoundRows;
 use crate::limits::{CONTEXT_HITS_MAX, PIPES_GRACE};
 use crate::newest::Newest;
-use crate::scan::{Accumulator, FoundRecord, HeldMemory, Matches, ParallelAccumulator, Progress, Scan, Sources};
+use crate::scan::{
+    Accumulator, FoundRecord, HeldMemory, Matches, ParallelAccumulator, Progress, Scan, Sources, SummaryAccumulator,
+};
 use filter::{QueryError, QueryGuard, Stop};
 use model::{Field, Pipe, RecordField, RecordPosition, TimeRange};
 use parking_lot::Mutex;
-use record_store::RecordColumns;
+use record_store::{GroupSummary, RecordColumns};
 use std::collections::HashMap;
 use std::sync::Arc;
 
@@ -62,10 +64,18 @@ pub(super) fn gather(
             return Ok((vec![feed.target], Progress { matched: feed.matched, ..progress }));
         }
         Target::Groups(mut groups) if plan.steps.is_empty() => {
-            from_rollups = groups.add_rollups(scan, guard);
-            if !from_rollups.memory.is_empty() {
+            if let Some((summary, slots)) = groups.summary_request() {
+                let make = || Ok(Feed::new(Vec::new(), template.target()?));
+                if let (Some((target, matched)), progress) = scan.summarize(&summary, &slots, guard, make)? {
+                    targets.push(target);
+                    from_rollups = Progress { matched, ..progress };
+                }
+            }
+            let progress = groups.add_rollups(scan, guard);
+            if !progress.memory.is_empty() {
                 targets.push(Target::Groups(groups));
             }
+            from_rollups = from_rollups.and(progress);
         }
         Target::First(first) if plan.steps.is_empty() => {
             from_rollups.matched = first.longest().map_or(0, |longest| scan.sources.keep_longest(longest, guard));
@@ -199,6 +209,28 @@ impl ParallelAccumulator for Feed {
 
     fn finish(self) -> (Target, u64) {
         (self.target, self.matched)
+    }
+}
+
+impl SummaryAccumulator for Feed {
+    fn add_summaries(
+        &mut self,
+        matches: &Matches<'_>,
+        summaries: &[GroupSummary],
+        held: &mut HeldMemory<'_>,
+        guard: &QueryGuard,
+    ) -> Result<(), Stop> {
+        let columns = self.reads.load(matches)?;
+        let Feed { fields, target: Target::Groups(groups), matched, .. } = self else {
+            unreachable!("only pipes that group ask for summaries")
+        };
+        ChunkReader { steps: &[], fields }.read(columns, matches.list_backwards(), guard, &mut |mut chunk| {
+            chunk.weights = chunk.rows.iter().map(|row| summaries[*row].records).collect();
+            match groups {
+                Groups::Stats(stats) => stats.add(&chunk, Some(summaries), matched, guard, held),
+                Groups::Top(_) | Groups::Patterns(_) => groups.add(&chunk, matched, guard, held),
+            }
+        })
     }
 }
 

@@ -14,7 +14,7 @@ use crate::scan::{HeldMemory, Progress, Scan};
 use filter::limits::SLICE_RECORDS;
 use filter::{QueryGuard, Stop};
 use model::{Field, TimeRange, TimeStep};
-use record_store::TimeSlots;
+use record_store::{SummaryRequest, TimeSlots};
 use std::time::Duration;
 
 /// A pipe that makes one row of many.
@@ -119,6 +119,19 @@ impl Groups {
         }
     }
 
+    /// What a database has to compute for this pipe; `None` if it needs each record.
+    pub(super) fn summary_request(&self) -> Option<(SummaryRequest, TimeSlots)> {
+        match self {
+            Groups::Stats(stats) => {
+                Some((stats.summary_request(), TimeSlots::from_steps(&Vec::from_iter(stats.steps()))))
+            }
+            Groups::Top(top) => {
+                Some((SummaryRequest { fields: top.fields(), ..SummaryRequest::default() }, TimeSlots::ONE))
+            }
+            Groups::Patterns(_) => None,
+        }
+    }
+
     /// Adds a chunk, and counts the records that were added. Patterns take no chunks.
     pub(super) fn add(
         &mut self,
@@ -128,7 +141,7 @@ impl Groups {
         held: &mut HeldMemory<'_>,
     ) -> Result<(), Stop> {
         match self {
-            Groups::Stats(stats) => stats.add(chunk, added, guard, held),
+            Groups::Stats(stats) => stats.add(chunk, None, added, guard, held),
             Groups::Top(top) => top.add(chunk, guard, held).map(|()| *added += chunk.weights.iter().sum::<u64>()),
             Groups::Patterns(_) => unreachable!("patterns need each record"),
         }

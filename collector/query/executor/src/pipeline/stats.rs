@@ -26,6 +26,7 @@ use aggregate::Aggregate;
 use basics::Timestamp;
 use filter::{QueryError, QueryGuard, Stop};
 use model::{Field, GroupColumn, SortKey, StatColumn, StatFunction, StatGroup, TimeRange, TimeStep};
+use record_store::{Aggregation, GroupSummary, Measure, SummaryRequest};
 use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -118,13 +119,35 @@ impl Stats {
         fields
     }
 
-    /// Adds rows, and counts their records in `added`.
+    /// What a database has to compute. Fields that are only counted tell its groups apart.
+    pub(super) fn summary_request(&self) -> SummaryRequest {
+        let mut request = SummaryRequest::default();
+        for group in &self.groups {
+            if let StatGroup::Field(field) = group {
+                request.fields.push(field.clone());
+            }
+        }
+        for function in &self.functions {
+            if let StatFunction::Count(Some(field)) | StatFunction::CountDistinct(field) = function {
+                request.fields.push(field.clone());
+            }
+            if let Some(measure) = function_measure(function)
+                && !request.measures.contains(&measure)
+            {
+                request.measures.push(measure);
+            }
+        }
+        request
+    }
+
+    /// Adds rows, and counts their records in `added`. With `summaries`, each row has its numbers there.
     ///
     /// If a new group does not fit the memory, only the rows before it are added. If the values of a figure do not fit,
     /// that figure lacks the last rows.
     pub(super) fn add(
         &mut self,
         chunk: &Chunk<'_>,
+        summaries: Option<&[GroupSummary]>,
         added: &mut u64,
         guard: &QueryGuard,
         held: &mut HeldMemory<'_>,
@@ -148,8 +171,22 @@ impl Stats {
         for class in &mut groups {
             *class = by_class[*class];
         }
+        let measures = if summaries.is_some() { self.summary_request().measures } else { Vec::new() };
         for (aggregate, function) in self.aggregates.iter_mut().zip(&self.functions) {
-            result = result.and(aggregate.add(chunk, function_field(function), &groups, held));
+            if let Some(summaries) = summaries
+                && let Aggregate::Numeric { empty, stats } = aggregate
+            {
+                let wanted = function_measure(function);
+                let measured = measures.iter().enumerate().find(|(_, measure)| Some(*measure) == wanted.as_ref());
+                result = result.and(groups.iter().zip(&chunk.rows).try_for_each(|(group, row)| match measured {
+                    Some((index, measure)) => {
+                        stats[*group].add_summary(&summaries[*row], index, &measure.field, empty, held)
+                    }
+                    None => stats[*group].add_ends(summaries[*row].times, empty, held),
+                }));
+            } else {
+                result = result.and(aggregate.add(chunk, function_field(function), &groups, held));
+            }
             if self.is_bounded {
                 result = result.and(by_class.iter().try_for_each(|group| aggregate.bound(*group, held)));
             }
@@ -217,7 +254,7 @@ impl Stats {
             row.extend(self.aggregates.iter_mut().map(|aggregate| aggregate.finish(group, seconds)));
             best.offer(&mut row, guard)?;
         }
-        let is_approximate = self.is_bounded && self.aggregates.iter().any(Aggregate::has_sketch);
+        let is_approximate = self.aggregates.iter().any(Aggregate::has_sketch);
         Ok(super::PipeOutput { rows: best.into_sorted(guard)?, columns: self.columns, is_approximate })
     }
 }
@@ -371,6 +408,18 @@ fn bucket_seconds(range: Option<TimeRange>, bucket: Option<(Timestamp, TimeStep)
     };
     let seconds = range.end.since(range.start).as_secs_f64();
     (seconds > 0.0).then_some(seconds)
+}
+
+/// What a database computes for a figure. Counts, and the first and the last time, come with every group.
+fn function_measure(function: &StatFunction) -> Option<Measure> {
+    let aggregation = match function {
+        StatFunction::Count(_) | StatFunction::Rate | StatFunction::CountDistinct(_) => return None,
+        StatFunction::Min(Field::Time) | StatFunction::Max(Field::Time) => return None,
+        StatFunction::Min(_) | StatFunction::Max(_) => Aggregation::Extremes,
+        StatFunction::Sum(_) | StatFunction::Average(_) => Aggregation::Sum,
+        StatFunction::Quantile { .. } => Aggregation::Values,
+    };
+    Some(Measure { field: function_field(function)?.clone(), aggregation })
 }
 
 /// The field that a figure is computed from.

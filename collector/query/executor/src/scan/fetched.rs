@@ -12,12 +12,13 @@ use crate::limits::{
 use basics::Reservation;
 use engine::Batch;
 use filter::{CompiledFilter, CutShort, QueryGuard, RowBitmap, Slice, Stop};
-use model::{Filter, RecordPosition, Stream};
+use model::{CollectorId, Filter, RecordPosition, Stream};
 use parking_lot::Mutex;
 use record_store::{
-    ExternalPages, FetchError, Grouping, Longest, Page, PageRequest, RecordColumns, Selection, Snapshot, TakeCounts,
+    ExternalPages, FetchError, Grouping, Longest, Page, PageRequest, RecordColumns, Selection, Snapshot,
+    SummaryRequest, TakeCounts, TakeSummaries, TimeSlots,
 };
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -29,12 +30,16 @@ pub(super) const UNREACHABLE: Stop = Stop::CutShort(CutShort::Unreachable);
 pub(super) struct FetchedPages {
     pages: Box<dyn ExternalPages>,
     state: Mutex<State>,
+    /// Whether these are the records that the database could not aggregate.
+    pub(super) is_rest: bool,
 }
 
 #[derive(Debug, Default)]
 struct State {
     /// The size of a first page that is smaller than usual.
     first_records: Option<usize>,
+    /// Whether all pages are going to be read, so that small ones would only add statements.
+    is_exhaustive: bool,
     known: Vec<KnownPage>,
     /// The most recently used last.
     open: VecDeque<OpenPage>,
@@ -84,7 +89,7 @@ impl FetchedPages {
     }
 
     pub(super) fn from_pages(pages: Box<dyn ExternalPages>) -> FetchedPages {
-        FetchedPages { pages, state: Mutex::default() }
+        FetchedPages { pages, state: Mutex::default(), is_rest: false }
     }
 
     /// See [`ExternalPages::count`].
@@ -95,6 +100,31 @@ impl FetchedPages {
         take: TakeCounts<'_>,
     ) -> Result<(), FetchError> {
         self.pages.count(grouping, &|filter, batches| verdicts(filter, batches, guard), guard, take)
+    }
+
+    /// See [`ExternalPages::summarize`].
+    pub(super) fn summarize(
+        &self,
+        request: &SummaryRequest,
+        slots: &TimeSlots,
+        guard: &QueryGuard,
+        take: TakeSummaries<'_>,
+    ) -> Result<Option<FetchedPages>, FetchError> {
+        let rest =
+            self.pages.summarize(request, slots, &|filter, batches| verdicts(filter, batches, guard), guard, take)?;
+        Ok(rest.map(|pages| FetchedPages { is_rest: true, ..FetchedPages::from_pages(pages) }))
+    }
+
+    /// See [`ExternalPages::keep_sample`].
+    pub(super) fn keep_sample(
+        &self,
+        count: usize,
+        salts: &BTreeMap<CollectorId, u64>,
+        guard: &QueryGuard,
+    ) -> Result<(FetchedPages, u64), FetchError> {
+        let (pages, left_out) =
+            self.pages.keep_sample(count, salts, &|filter, batches| verdicts(filter, batches, guard), guard)?;
+        Ok((FetchedPages::from_pages(pages), left_out))
     }
 
     /// See [`ExternalPages::keep_longest`].
@@ -110,6 +140,11 @@ impl FetchedPages {
             Some(matches.saturating_add(PAGE_MARGIN_RECORDS)).filter(|size| *size < PAGE_RECORDS[0]);
     }
 
+    /// Begins with the largest pages.
+    pub(super) fn expect_all(&self) {
+        self.state.lock().is_exhaustive = true;
+    }
+
     /// Fetches the newest records before a position. Pages grow with their `number`, so that a short search fetches little.
     ///
     /// Fails with [`UNREACHABLE`] if the database has failed.
@@ -119,6 +154,7 @@ impl FetchedPages {
         number: usize,
         guard: &QueryGuard,
     ) -> Result<NewPage, Stop> {
+        let number = if self.state.lock().is_exhaustive { PAGE_RECORDS.len() } else { number };
         let mut sizes = self.state.lock().first_records.into_iter().chain(PAGE_RECORDS);
         let records_max = sizes.nth(number).unwrap_or(PAGE_RECORDS[PAGE_RECORDS.len() - 1]);
         let bytes_max = (guard.free_bytes() / PAGE_SHARE_OF_MEMORY).clamp(*PAGE_BYTES.start(), *PAGE_BYTES.end());

@@ -70,7 +70,7 @@ impl SourceList {
         if self.arrived.without_late.is_some() {
             return Err(FetchError::Unsupported);
         }
-        self.fetched.as_ref().ok_or(FetchError::Unsupported)
+        self.fetched.as_ref().filter(|fetched| !fetched.is_rest).ok_or(FetchError::Unsupported)
     }
 
     fn note_unreadable(&self, part: &LivePart, error: &PartError) {
@@ -247,6 +247,13 @@ impl Sources {
     pub(crate) fn expect(&self, matches: usize) {
         if let Some(fetched) = &self.list.fetched {
             fetched.expect(matches);
+        }
+    }
+
+    /// See [`FetchedPages::expect_all`].
+    pub(super) fn expect_all(&self) {
+        if let Some(fetched) = &self.list.fetched {
+            fetched.expect_all();
         }
     }
 
@@ -456,6 +463,26 @@ impl Sources {
         };
         list.fetched = Some(kept);
         shorter
+    }
+
+    /// Like [`Sources::keep_longest`], for the matches that a sample of `count` would not draw.
+    pub(crate) fn keep_sample(&mut self, count: usize, salts: &BTreeMap<CollectorId, u64>, guard: &QueryGuard) -> u64 {
+        let Some(Ok((kept, left_out))) = self.countable().map(|fetched| fetched.keep_sample(count, salts, guard))
+        else {
+            return 0;
+        };
+        self.keep_fetched(Some(kept));
+        left_out
+    }
+
+    /// The records of the database, if it may aggregate them.
+    pub(super) fn countable(&self) -> Option<&FetchedPages> {
+        self.list.countable().ok()
+    }
+
+    /// Replaces the records of the database. Call it before the scan.
+    pub(super) fn keep_fetched(&mut self, kept: Option<FetchedPages>) {
+        Arc::get_mut(&mut self.list).expect("no worker is running").fetched = kept;
     }
 
     /// How many workers the records justify. Each opens one row group at a time; together they leave half of the free memory.

@@ -425,7 +425,12 @@ pub(super) struct Statistic {
 
 impl Statistic {
     pub(super) fn add(&mut self, number: f64) {
-        self.absorb(Statistic { count: 1.0, sum: CompensatedSum::new(number), range: Some((number, number)) });
+        self.add_repeated(number, 1);
+    }
+
+    pub(super) fn add_repeated(&mut self, number: f64, count: u64) {
+        let count = count as f64;
+        self.absorb(Statistic { count, sum: CompensatedSum::new(number * count), range: Some((number, number)) });
     }
 
     pub(super) fn absorb(&mut self, other: Statistic) {

@@ -10,15 +10,21 @@ use super::evaluate::{LeafReader, Leaves, SpanFacts, Statistic, Trace, joined};
 use super::outline::{Outline, OutlineColumns};
 use crate::limits::{ENTRY_BYTES, INDEXED_CANDIDATES_MAX, PIPES_GRACE, TRACE_SERIES_MAX};
 use crate::lines::Windows;
-use crate::scan::{Accumulator, HeldMemory, Matches, ParallelAccumulator, scan_all};
+use crate::scan::{Accumulator, HeldMemory, Matches, ParallelAccumulator, Scan, SummaryAccumulator, scan_all};
 use basics::{Reservation, Timestamp};
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use hashbrown::HashMap;
-use model::{Aggregate, Filter, MetricFunction, MetricStage, SpanExpr, Spanset, TimeRange, TraceMetric, Value};
-use record_store::Snapshot;
+use model::{
+    Aggregate, BinaryOperator, Filter, MetricFunction, MetricStage, SpanExpr, Spanset, TimeRange, TraceMetric, Value,
+};
+use record_store::{Aggregation, GroupSummary, Measure, Snapshot, SummaryRequest, TimeSlots};
 
 /// The other side of `&&` may be this far outside of the range, and still make its trace a candidate.
 const CANDIDATE_MARGIN: std::time::Duration = std::time::Duration::from_secs(600);
+
+const NANOS_PER_SECOND: f64 = 1e9;
+/// The highest class of a histogram that a database computes begins at 2 to this power in nanoseconds, after 39 hours.
+const CLASS_EXPONENT_MAX: u32 = 47;
 
 /// The parameters of the query.
 #[derive(Debug, Clone, Copy)]
@@ -65,10 +71,19 @@ pub fn trace_metric(
     if let Spanset::Select(condition) = query
         && !leaves.needs_trace
     {
-        let filter = Filter::And(needed_for(condition).into_iter().map(|needed| needed.filter).collect());
-        let scan = scan_all(snapshot, &filter, windows.range(), guard, || {
-            Ok(Counter { request, condition, leaves: &leaves, reader: leaves.reader()?, table: Table::default() })
-        })?;
+        let make =
+            || Ok(Counter { request, condition, leaves: &leaves, reader: leaves.reader()?, table: Table::default() });
+        let scan = if snapshot.has_external()
+            && let Some(filter) = exact_filter(condition)
+            && let Some(summary) = summary_request(metric)
+        {
+            let slots = TimeSlots::dividing(windows.range().end, [windows.step, windows.length]);
+            Scan::new(snapshot, &filter, windows.range().into(), guard)?
+                .read_summarized(&summary, &slots, guard, make)?
+        } else {
+            let filter = Filter::And(needed_for(condition).into_iter().map(|needed| needed.filter).collect());
+            scan_all(snapshot, &filter, windows.range(), guard, make)?
+        };
         for other in scan.outputs {
             table.absorb(other);
         }
@@ -82,8 +97,10 @@ pub fn trace_metric(
         let mut memory = None::<Reservation>;
         let mut bytes = 0;
         let walked = each_candidate(snapshot, &candidates, guard, &mut |_, trace| {
-            bytes +=
-                joined(trace.sets(query, guard)?).into_iter().map(|span| table.add(request, trace, span)).sum::<u64>();
+            bytes += joined(trace.sets(query, guard)?)
+                .into_iter()
+                .map(|span| table.add(request, trace, span, None))
+                .sum::<u64>();
             let memory = if let Some(memory) = &mut memory { memory } else { memory.insert(guard.reserve(0)?) };
             if memory.try_grow_to(bytes) { Ok(!table.has_too_many) } else { Err(Stop::OUT_OF_MEMORY) }
         })?;
@@ -103,6 +120,47 @@ pub fn trace_metric(
     Ok(result)
 }
 
+/// The filter for exactly the spans that meet a condition; `None` if it calculates.
+fn exact_filter(condition: &SpanExpr) -> Option<Filter> {
+    match condition {
+        SpanExpr::Matches(filter) => Some(filter.clone()),
+        SpanExpr::Not(inner) => Some(Filter::Not(Box::new(exact_filter(inner)?))),
+        SpanExpr::Binary(left, BinaryOperator::And, right) => {
+            Some(Filter::And(vec![exact_filter(left)?, exact_filter(right)?]))
+        }
+        SpanExpr::Binary(left, BinaryOperator::Or, right) => {
+            Some(Filter::Or(vec![exact_filter(left)?, exact_filter(right)?]))
+        }
+        _ => None,
+    }
+}
+
+/// What a database has to compute. It measures durations, and groups by every other field that the metric reads.
+fn summary_request(metric: &TraceMetric) -> Option<SummaryRequest> {
+    let mut request = SummaryRequest::default();
+    let mut has_filter = false;
+    for expr in metric.labels.iter().map(|(_, value)| value).chain((!metric.is_duration).then_some(&metric.of)) {
+        expr.visit(&mut |expr| {
+            has_filter |= matches!(expr, SpanExpr::Matches(_));
+            if let SpanExpr::Field(field) = expr {
+                request.fields.push(field.clone());
+            }
+        });
+    }
+    if metric.is_duration {
+        request.measures.push(Measure::for_duration(match metric.function {
+            MetricFunction::Aggregate(Aggregate::Min | Aggregate::Max) => Aggregation::Extremes,
+            MetricFunction::Aggregate(_) | MetricFunction::Rate => Aggregation::Sum,
+            MetricFunction::Quantiles(_) => Aggregation::Values,
+            MetricFunction::Histogram => {
+                let starts = (0..=CLASS_EXPONENT_MAX).map(|exponent| (1 << exponent) + 1);
+                Aggregation::Classes([0, 1].into_iter().chain(starts).collect())
+            }
+        }));
+    }
+    (!has_filter).then_some(request)
+}
+
 /// The series so far, by the texts of their labels. So `500` and `"500"` are one.
 #[derive(Default)]
 struct Table {
@@ -115,27 +173,42 @@ struct Step {
     statistic: Statistic,
     /// Only for quantiles.
     numbers: Vec<f64>,
+    /// Likewise, those that stand for several spans.
+    repeated: Vec<(f64, u64)>,
 }
 
 impl Table {
-    /// Counts a span, and returns the memory that this took.
-    fn add(&mut self, request: TraceMetricRequest<'_>, trace: &Trace<'_>, span: usize) -> u64 {
+    /// Counts a span, or the group that it stands for, and returns the memory that this took.
+    fn add(
+        &mut self,
+        request: TraceMetricRequest<'_>,
+        trace: &Trace<'_>,
+        span: usize,
+        summary: Option<&GroupSummary>,
+    ) -> u64 {
         let TraceMetricRequest { metric, windows, .. } = request;
         let Some(step) = windows.holding(Timestamp(trace.spans[span].start)) else { return 0 };
-        let value = trace.value(&metric.of, span, &[]);
-        let numbers = super::evaluate::elements(&value).iter().filter_map(Value::as_number);
+        let count = summary.map_or(1, |summary| summary.records);
+        let labels = || metric.labels.iter().map(|(_, value)| trace.group(value, span)).collect();
         let mut total = 0;
-        for number in numbers {
-            let labels = metric.labels.iter().map(|(_, value)| trace.group(value, span)).collect();
-            total += self.add_number(metric, labels, step, number);
+        let Some(durations) = summary.and_then(|summary| summary.numbers.first()) else {
+            let value = trace.value(&metric.of, span, &[]);
+            for number in super::evaluate::elements(&value).iter().filter_map(Value::as_number) {
+                total += self.add_number(metric, labels(), step, number, count);
+            }
+            return total;
+        };
+        let mean = [(durations.sum[0] as f64 / count as f64, count)];
+        for (nanos, count) in if durations.values.is_empty() { &mean[..] } else { &durations.values } {
+            total += self.add_number(metric, labels(), step, nanos / NANOS_PER_SECOND, *count);
         }
         total
     }
 
-    fn add_number(&mut self, metric: &TraceMetric, mut labels: Vec<Value>, step: u32, number: f64) -> u64 {
+    fn add_number(&mut self, metric: &TraceMetric, mut labels: Vec<Value>, step: u32, number: f64, count: u64) -> u64 {
         if metric.function == MetricFunction::Histogram {
             // As in Tempo, the bound of a duration is a power of two in nanoseconds.
-            let unit = if metric.is_duration { 1e9 } else { 1.0 };
+            let unit = if metric.is_duration { NANOS_PER_SECOND } else { 1.0 };
             labels.push(Value::Double(if number > 0.0 { (number * unit).log2().ceil().exp2() / unit } else { 0.0 }));
         }
         let mut key = String::new();
@@ -153,11 +226,16 @@ impl Table {
         }
         let step = self.series.entry(key).or_insert_with(|| (labels, HashMap::new())).1.entry(step).or_default();
         bytes += if step.statistic.count == 0.0 { 2 * ENTRY_BYTES } else { 0 };
-        step.statistic.add(number);
+        step.statistic.add_repeated(number, count);
         if let MetricFunction::Quantiles(_) = metric.function {
-            step.numbers.push(number);
-            // The list grows by doubling, and is copied when the workers' tables are joined.
-            bytes += 3 * size_of::<f64>() as u64;
+            // The lists grow by doubling, and are copied when the workers' tables are joined.
+            if count == 1 {
+                step.numbers.push(number);
+                bytes += 3 * size_of::<f64>() as u64;
+            } else {
+                step.repeated.push((number, count));
+                bytes += 3 * size_of::<(f64, u64)>() as u64;
+            }
         }
         bytes
     }
@@ -170,6 +248,7 @@ impl Table {
                 let bucket = buckets.entry(number).or_default();
                 bucket.statistic.absorb(step.statistic);
                 bucket.numbers.append(&mut step.numbers);
+                bucket.repeated.append(&mut step.repeated);
             }
         }
     }
@@ -204,7 +283,7 @@ impl Table {
                         MetricFunction::Rate => Some(step.statistic.count / windows.length.as_secs_f64()),
                         MetricFunction::Aggregate(aggregate) => step.statistic.value(*aggregate),
                         MetricFunction::Histogram => step.statistic.value(Aggregate::Count),
-                        MetricFunction::Quantiles(_) => share.and_then(|share| quantile(&mut step.numbers, share)),
+                        MetricFunction::Quantiles(_) => share.and_then(|share| quantile(step, share)),
                     });
                 }
                 all.push(TraceSeries { labels, values });
@@ -222,10 +301,23 @@ impl Table {
 }
 
 /// The least number that is not below this share of them.
-#[expect(clippy::cast_precision_loss, clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "ranks")]
-fn quantile(numbers: &mut [f64], share: f64) -> Option<f64> {
-    let rank = ((share * numbers.len() as f64).ceil() as usize).saturating_sub(1);
-    (rank < numbers.len()).then(|| *numbers.select_nth_unstable_by(rank, f64::total_cmp).1)
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "ranks")]
+fn quantile(step: &mut Step, share: f64) -> Option<f64> {
+    let Step { statistic, numbers, repeated } = step;
+    let rank = ((share * statistic.count).ceil() as usize).saturating_sub(1);
+    if repeated.is_empty() {
+        return (rank < numbers.len()).then(|| *numbers.select_nth_unstable_by(rank, f64::total_cmp).1);
+    }
+    repeated.extend(std::mem::take(numbers).into_iter().map(|number| (number, 1)));
+    repeated.sort_unstable_by(|left, right| left.0.total_cmp(&right.0));
+    let mut seen = 0;
+    for (number, count) in repeated {
+        seen += *count;
+        if seen > rank as u64 {
+            return Some(*number);
+        }
+    }
+    None
 }
 
 fn apply(stage: MetricStage, all: &mut [TraceSeries], step: usize) {
@@ -258,6 +350,19 @@ struct Counter<'q> {
 
 impl Accumulator for Counter<'_> {
     fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        self.add_summaries(matches, &[], held, guard)
+    }
+}
+
+impl SummaryAccumulator for Counter<'_> {
+    /// Without summaries, each match is a single span that has yet to meet the condition.
+    fn add_summaries(
+        &mut self,
+        matches: &Matches<'_>,
+        summaries: &[GroupSummary],
+        held: &mut HeldMemory<'_>,
+        guard: &QueryGuard,
+    ) -> Result<(), Stop> {
         if self.table.has_too_many {
             return Ok(());
         }
@@ -269,8 +374,14 @@ impl Accumulator for Counter<'_> {
             matches.rows().zip(0..).map(|(row, position)| Outline { position, ..outlines.outline(row) }).collect();
         // No expression looks beyond its span, so these need not be of one trace.
         let all = Trace::new(&spans, self.leaves, &facts);
-        let selected = (0..spans.len()).filter(|span| all.holds(self.condition, *span, &[]));
-        held.take(selected.map(|span| self.table.add(self.request, &all, span)).sum())
+        let mut added_bytes = 0;
+        for (span, row) in matches.rows().enumerate() {
+            let summary = summaries.get(row);
+            if summary.is_some() || all.holds(self.condition, span, &[]) {
+                added_bytes += self.table.add(self.request, &all, span, summary);
+            }
+        }
+        held.take(added_bytes)
     }
 }
 

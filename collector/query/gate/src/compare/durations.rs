@@ -3,10 +3,12 @@
 //! The classes of duration have round bounds, six to a power of ten, so each bound can be typed in a query.
 
 use crate::limits::{EVIDENCE_MIN, SLOW_OPERATIONS_COUNTED_MAX};
-use executor::scanning::{Accumulator, ENTRY_BYTES, HeldMemory, Matches, ParallelAccumulator, Stop, scan_all};
+use executor::scanning::{
+    Accumulator, ENTRY_BYTES, HeldMemory, Matches, ParallelAccumulator, Scan, Stop, SummaryAccumulator,
+};
 use executor::{CutShort, QueryError, QueryGuard, Work};
-use model::{Filter, TimeRange, UNNAMED_SERVICE};
-use record_store::Snapshot;
+use model::{Field, Filter, RecordField, TimeRange, UNNAMED_SERVICE};
+use record_store::{Aggregation, GroupSummary, Measure, Snapshot, SummaryRequest, TimeSlots};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
@@ -85,8 +87,9 @@ pub fn durations(
     guard: &QueryGuard,
 ) -> Result<DurationsResult<BTreeMap<i64, Vec<u64>>>, QueryError> {
     let width = i64::try_from(interval.as_nanos()).unwrap_or(i64::MAX).max(1);
-    let scan =
-        scan_all(snapshot, &request.filter, request.range, guard, || Ok(OverTime { width, counts: BTreeMap::new() }))?;
+    let slots = TimeSlots::Even { origin: 0, width };
+    let scan = Scan::new(snapshot, &request.filter, request.range.into(), guard)?;
+    let scan = scan.read_summarized(&by_class(), &slots, guard, || Ok(OverTime { width, counts: BTreeMap::new() }))?;
     let mut found: BTreeMap<i64, Vec<u64>> = BTreeMap::new();
     for (start, counts) in scan.outputs.into_iter().flatten() {
         add_to(found.entry(start).or_insert_with(|| vec![0; CLASSES]), &counts);
@@ -106,7 +109,10 @@ pub fn slow_operations(
     request: &DurationsRequest,
     guard: &QueryGuard,
 ) -> Result<DurationsResult<Vec<SlowOperation>>, QueryError> {
-    let scan = scan_all(snapshot, &request.filter, request.range, guard, || Ok(ByOperation::default()))?;
+    let fields = vec![Field::Service, Field::Record(RecordField::Name)];
+    let summary = SummaryRequest { fields, separates_roots: true, ..by_class() };
+    let scan = Scan::new(snapshot, &request.filter, request.range.into(), guard)?;
+    let scan = scan.read_summarized(&summary, &TimeSlots::ONE, guard, || Ok(ByOperation::default()))?;
     let mut all: BTreeMap<(Box<str>, Box<str>), DurationCounts> = BTreeMap::new();
     let has_more_operations = scan.outputs.iter().any(|output| output.has_more);
     for (service, names) in scan.outputs.into_iter().flat_map(|output| output.services) {
@@ -141,6 +147,26 @@ pub fn slow_operations(
         cut_short: scan.cut_short,
         work: scan.work,
     })
+}
+
+fn by_class() -> SummaryRequest {
+    SummaryRequest {
+        measures: vec![Measure::for_duration(Aggregation::Classes(BOUNDS.into()))],
+        ..SummaryRequest::default()
+    }
+}
+
+/// Counts a span, or the group that it stands for. Returns the number of spans.
+#[inline]
+fn count_span(counts: &mut Counts, nanos: i64, summary: Option<&GroupSummary>) -> u64 {
+    let Some(summary) = summary else {
+        counts[duration_class(nanos)] += 1;
+        return 1;
+    };
+    for (bound, count) in summary.numbers[0].integers() {
+        counts[duration_class(bound)] += count;
+    }
+    summary.records
 }
 
 fn add_to(sums: &mut [u64], counts: &[u64]) {
@@ -190,6 +216,19 @@ struct OverTime {
 
 impl Accumulator for OverTime {
     fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        self.add_summaries(matches, &[], held, guard)
+    }
+}
+
+impl SummaryAccumulator for OverTime {
+    /// Without summaries, each match is a single span.
+    fn add_summaries(
+        &mut self,
+        matches: &Matches<'_>,
+        summaries: &[GroupSummary],
+        held: &mut HeldMemory<'_>,
+        guard: &QueryGuard,
+    ) -> Result<(), Stop> {
         let Some(spans) = matches.columns().spans() else { return Ok(()) };
         let durations = spans.durations()?;
         let times = matches.columns().times()?;
@@ -199,7 +238,8 @@ impl Accumulator for OverTime {
             if !self.counts.contains_key(&start) {
                 held.take(ENTRY_BYTES + 2 * size_of::<Counts>() as u64)?;
             }
-            self.counts.entry(start).or_insert_with(|| Box::new([0; CLASSES]))[duration_class(durations[row])] += 1;
+            let counts = self.counts.entry(start).or_insert_with(|| Box::new([0; CLASSES]));
+            count_span(counts, durations[row], summaries.get(row));
         }
         Ok(())
     }
@@ -235,6 +275,19 @@ struct ByOperation {
 
 impl Accumulator for ByOperation {
     fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        self.add_summaries(matches, &[], held, guard)
+    }
+}
+
+impl SummaryAccumulator for ByOperation {
+    /// Without summaries, each match is a single span.
+    fn add_summaries(
+        &mut self,
+        matches: &Matches<'_>,
+        summaries: &[GroupSummary],
+        held: &mut HeldMemory<'_>,
+        guard: &QueryGuard,
+    ) -> Result<(), Stop> {
         let columns = matches.columns();
         let Some(spans) = columns.spans() else { return Ok(()) };
         let names = columns.body()?;
@@ -260,8 +313,8 @@ impl Accumulator for ByOperation {
                     self.has_more = true;
                     continue;
                 };
-                counted.counts[duration_class(durations[*row])] += 1;
-                counted.roots += u64::from(parent_ids[*row] == [0; 8]);
+                let count = count_span(&mut counted.counts, durations[*row], summaries.get(*row));
+                counted.roots += count * u64::from(parent_ids[*row] == [0; 8]);
             }
         }
         Ok(())

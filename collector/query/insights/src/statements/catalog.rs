@@ -15,7 +15,7 @@ use std::sync::Arc;
 /// The attributes with a statement: the current one and the former one.
 pub(super) const TEXT_KEYS: [&str; 2] = ["db.query.text", "db.statement"];
 /// The first of [`PEER_KEYS`], which name a database.
-const DATABASE_KEYS: [&str; 4] = [PEER_KEYS[0], PEER_KEYS[1], PEER_KEYS[2], PEER_KEYS[3]];
+pub(super) const DATABASE_KEYS: [&str; 4] = [PEER_KEYS[0], PEER_KEYS[1], PEER_KEYS[2], PEER_KEYS[3]];
 /// A longer statement is known by its beginning.
 const TEXT_BYTES_MAX: usize = 8 * 1_024;
 /// The texts that are remembered. Those with values in them may be countless.

@@ -1,47 +1,28 @@
 //! Has ClickHouse count records in groups, and find how long the longest spans are.
 //!
-//! Each condition that a filter joins by AND is dealt with in one of three ways:
-//! - its SQL is exact;
-//! - its fields tell groups apart, and the scan's own filter judges one record of each group;
-//! - only the records that surely match it are counted, and the scan fetches the others that may.
-//!
 //! Start at [`count`].
 
 use super::families::{GroupClasses, families};
+use super::plan::{NANOS, Plan, slot_number};
 use super::records::Pages;
 use crate::client::Shards;
-use crate::condition::{Bound, NONE, Translator, all_of, any_of, filter_fields, not};
+use crate::condition::{Bound, NONE, all_of, any_of, not};
 use crate::limits::{GROUPS_MAX, LOOKUP_BYTES_MAX, NUMBERS_PER_PARAMETER_MAX, PATTERNS_MAX, SPANS_PER_SLOW_TRACE};
 use crate::row_binary::RowReader;
 use crate::rows::{Row, build_batches};
 use crate::schema::read_columns;
 use crate::statement::{Parameters, Statement};
 use basics::Timestamp;
-use model::{AttributeScope, CollectorId, Field, Filter, RecordField, Signal, SpanStatus, TimeRange, ValueKind};
+use model::{CollectorId, Filter, Signal, SpanStatus, TimeRange};
 use record_store::traffic::EXAMPLE_NANOS_MIN;
 use record_store::{
     CountedBatch, CountedGroup, Counts, ExternalPages, FetchError, FetchWatch, Grouping, Longest, RecordPredicate,
-    SlotCounts, SpanCounts, TakeCounts, TimeSlots,
+    SlotCounts, SpanCounts, TakeCounts,
 };
-use std::collections::{BTreeMap, BTreeSet};
-
-const NANOS: &str = "toUnixTimestamp64Nano(time)";
+use std::collections::BTreeMap;
 
 /// For each collector, the sequences of the newest record of each group.
 type Newest = BTreeMap<CollectorId, Vec<u64>>;
-
-/// How the records of a selection are counted.
-struct Plan {
-    /// The columns that tell groups apart.
-    columns: BTreeSet<&'static str>,
-    /// The SQL for the attributes that do.
-    attributes: Option<String>,
-    /// What the record of a group must match.
-    evaluated: Vec<Filter>,
-    /// The conditions for a record to be counted: those that are exact, and those that leave a rest.
-    exact: String,
-    surely: Option<String>,
-}
 
 pub(super) fn count(
     pages: &Pages,
@@ -53,22 +34,26 @@ pub(super) fn count(
     let view = &pages.records.view;
     let signal = pages.records.signal;
     let (plan, mut parameters) =
-        pages.translating(evaluate, watch, |translator| Plan::new(&pages.filter, grouping, signal, translator));
-    // Give up, so that the caller scans the records, if ClickHouse could count nothing or cannot take the statement.
-    // Calls also need an exact filter: ClickHouse pairs the spans, and the pairs cannot be corrected afterwards.
-    let is_whole =
-        |plan: &Plan| grouping.spans != SpanCounts::Calls || (plan.evaluated.is_empty() && plan.surely.is_none());
-    let plan = plan.ok_or(FetchError::Unsupported)?;
-    if !is_whole(&plan) || plan.surely.as_deref() == Some(NONE) {
+        pages.translating(evaluate, watch, |translator| Plan::new(pages, grouping.fields, translator));
+    let mut plan = plan.ok_or(FetchError::Unsupported)?;
+    // Calls need an exact filter: ClickHouse pairs the spans, and the pairs cannot be corrected afterwards.
+    if grouping.spans == SpanCounts::Calls && !(plan.evaluated.is_empty() && plan.surely.is_empty()) {
         return Err(FetchError::Unsupported);
     }
-    if !parameters.fit() {
+    plan.columns.extend(match grouping.spans {
+        SpanCounts::Plain | SpanCounts::Durations => &[][..],
+        SpanCounts::Classes | SpanCounts::TimeSeriesSet => &["class"],
+        SpanCounts::Calls => &["class", "roles"],
+        SpanCounts::Patterns => &["pattern"],
+    });
+    let counted = pages.and(all_of(plan.exact.clone()), parameters.clone());
+    let statement = build_statement(&plan, &counted, grouping);
+    if !statement.fits() {
         return Err(FetchError::TooLarge);
     }
-    let counted = pages.and(all_of([plan.exact.clone()].into_iter().chain(plan.surely.clone())), parameters.clone());
-    let statement = plan.statement(&counted, grouping);
     let groups_max = if grouping.spans == SpanCounts::Patterns { PATTERNS_MAX } else { GROUPS_MAX };
-    let evaluated = Filter::And(plan.evaluated);
+    let evaluated = Filter::And(plan.evaluated.clone());
+    let mut has_rest = false;
     let mut classes = GroupClasses::default();
     let mut newest = Newest::new();
     let mut total = 0;
@@ -77,9 +62,12 @@ pub(super) fn count(
     // keeps its index, so groups and records stay aligned.
     view.fetch_portions(&statement, grouping.bytes_max, watch, |input| {
         let read = input.whole_rows(|row| Some((Row::read(row, signal)?, read_group(row)?)));
-        let (rows, mut groups): (Vec<_>, Vec<_>) = read.into_iter().unzip();
+        let count = read.len();
+        // Groups that are in doubt come without counts.
+        let (rows, mut groups): (Vec<_>, Vec<_>) =
+            read.into_iter().filter(|(_, group)| !group.slots.is_empty()).unzip();
+        has_rest |= rows.len() < count;
         let first = total;
-        let count = rows.len();
         total += count;
         if total > groups_max {
             return Err(FetchError::TooLarge);
@@ -111,7 +99,7 @@ pub(super) fn count(
     };
     // The scan still has to fetch two kinds of records: those that may match but were not counted, and the newest
     // record of each pattern, since ClickHouse has only the hash of a pattern.
-    let mut rest = Vec::from_iter(plan.surely.map(|surely| not(&surely)));
+    let mut rest = Vec::from_iter(has_rest.then(|| not(&plan.is_sure_record())));
     rest.extend(selecting(&newest, &mut parameters)?);
     let rest = (!rest.is_empty()).then(|| Box::new(pages.and(any_of(rest), parameters)) as Box<dyn ExternalPages>);
     take(Counts { batches: Vec::new(), families, rest })
@@ -202,137 +190,57 @@ fn fetch_number(
         .ok_or(FetchError::Unsupported)
 }
 
-impl Plan {
-    /// `None` if a field of the grouping cannot tell groups apart.
-    fn new(filter: &Filter, grouping: Grouping<'_>, signal: Signal, translator: &mut Translator<'_>) -> Option<Plan> {
-        let mut fields = Vec::from_iter(grouping.fields);
-        let mut evaluated = Vec::new();
-        let mut exact = Vec::new();
-        let mut surely = Vec::new();
-        for condition in conjuncts(filter) {
-            let before = translator.parameters.clone();
-            let condition_fields = filter_fields(condition);
-            let translated = translator.translate(condition, Bound::Surely);
-            if translated.is_exact {
-                exact.push(translated.sql);
-            } else if condition_fields
-                .iter()
-                .all(|field| **field != Field::Body && field_columns(field, signal).is_some())
-            {
-                // The groups are split by the fields of this condition, so one record decides for its whole group. The
-                // SQL is not used, and its parameters are taken back.
-                translator.parameters = before;
-                fields.extend(condition_fields);
-                evaluated.push(condition.clone());
-            } else {
-                surely.push(translated.sql);
-            }
+/// One row for each group: a record, and then what [`read_group`] reads.
+fn build_statement(plan: &Plan, pages: &Pages, grouping: Grouping<'_>) -> Statement {
+    let mut parameters = pages.parameters.clone();
+    let slot = slot_number(grouping.slots, &mut parameters);
+    let none = "(toInt64(0), toFixedString('', 16))";
+    let (rounded, example) = match grouping.spans {
+        SpanCounts::Plain => ("toInt64(0)".to_owned(), none.to_owned()),
+        SpanCounts::Patterns => {
+            ("toInt64(0)".to_owned(), format!("max(({NANOS}, bitShiftLeft(toUInt128(sequence), 64) + collector))"))
         }
-        let mut columns = BTreeSet::new();
-        let mut keys = Vec::new();
-        for field in fields {
-            columns.extend(field_columns(field, signal)?);
-            if let Field::Attribute(key) | Field::Scoped(AttributeScope::Record, key) = field {
-                keys.push(&**key);
-                columns.extend(
-                    (matches!(field, Field::Attribute(_)) && translator.may_be_of_streams(key)).then_some("stream"),
-                );
-            }
-        }
-        columns.extend(match grouping.spans {
-            SpanCounts::Plain | SpanCounts::Durations => &[][..],
-            SpanCounts::Classes | SpanCounts::TimeSeriesSet => &["class"],
-            SpanCounts::Calls => &["class", "roles"],
-            SpanCounts::Patterns => &["pattern"],
-        });
-        let attributes = (!keys.is_empty()).then(|| translator.attributes_for(&keys));
-        Some(Plan {
-            columns,
-            attributes,
-            evaluated,
-            exact: all_of(exact),
-            surely: (!surely.is_empty()).then(|| all_of(surely)),
-        })
-    }
-
-    /// One row for each group: a record, and then what [`read_group`] reads.
-    fn statement(&self, pages: &Pages, grouping: Grouping<'_>) -> Statement {
-        let mut parameters = pages.parameters.clone();
-        let slot = match grouping.slots {
-            TimeSlots::At(starts) => {
-                let is_from = starts.iter().map(|start| format!("({NANOS} >= {})", parameters.number("Int64", start)));
-                Vec::from_iter(is_from.chain(["toInt64(0)".to_owned()])).join(" + ")
-            }
-            TimeSlots::Even { origin, width } => {
-                // The first slot begins before 1970, so that the division rounds down.
-                let first = parameters.number("Int64", origin.rem_euclid(*width) - width);
-                format!("intDiv({NANOS} - {first}, {})", parameters.number("Int64", width))
-            }
-        };
-        let none = "(toInt64(0), toFixedString('', 16))";
-        let (rounded, example) = match grouping.spans {
-            SpanCounts::Plain => ("toInt64(0)".to_owned(), none.to_owned()),
-            SpanCounts::Patterns => {
-                ("toInt64(0)".to_owned(), format!("max(({NANOS}, bitShiftLeft(toUInt128(sequence), 64) + collector))"))
-            }
-            SpanCounts::Durations | SpanCounts::Classes | SpanCounts::Calls => {
-                (bucket_start("duration"), none.to_owned())
-            }
-            SpanCounts::TimeSeriesSet => (
-                "greatest(duration, 4) - greatest(duration, 4) % intDiv(roundToExp2(greatest(duration, 4)), 4)"
-                    .to_owned(),
-                format!(
-                    "maxIf((duration, trace_id), duration >= {EXAMPLE_NANOS_MIN} OR status = {})",
-                    SpanStatus::Error.number()
-                ),
+        SpanCounts::Durations | SpanCounts::Classes | SpanCounts::Calls => (bucket_start("duration"), none.to_owned()),
+        SpanCounts::TimeSeriesSet => (
+            "greatest(duration, 4) - greatest(duration, 4) % intDiv(roundToExp2(greatest(duration, 4)), 4)".to_owned(),
+            format!(
+                "maxIf((duration, trace_id), duration >= {EXAMPLE_NANOS_MIN} OR status = {})",
+                SpanStatus::Error.number()
             ),
-        };
-        let durations = if matches!(grouping.spans, SpanCounts::Plain | SpanCounts::Patterns) {
-            "emptyArrayUInt8()"
-        } else {
-            "groupArray((toInt64(rounded), records))"
-        };
-        // The constant is for a count without any other key.
-        let names = || self.columns.iter().copied().chain(self.attributes.as_ref().map(|_| "entries")).chain(["one"]);
-        let keys = Vec::from_iter(names()).join(", ");
-        let entries = self.attributes.as_ref().map_or_else(String::new, |sql| format!("{sql} AS entries, "));
-        let columns: String = self.columns.iter().map(|column| format!("{column}, ")).collect();
-        // Three levels of grouping: by duration bucket within a time slot, by time slot, and by group.
-        let by_duration = format!(
-            "SELECT {columns}{entries}materialize(1) AS one, {slot} AS slot, {rounded} AS rounded, any(stream) AS any_stream, \
+        ),
+    };
+    let durations = if matches!(grouping.spans, SpanCounts::Plain | SpanCounts::Patterns) {
+        "emptyArrayUInt8()"
+    } else {
+        "groupArray((toInt64(rounded), records))"
+    };
+    let keys = plan.key_names();
+    let expressions = plan.key_expressions();
+    // Three levels of grouping: by duration bucket within a time slot, by time slot, and by group.
+    let by_duration = format!(
+        "SELECT {expressions}, {slot} AS slot, {rounded} AS rounded, any(stream) AS any_stream, \
              min({NANOS}) AS first_time, max({NANOS}) AS last_time, count() AS records, {example} AS slowest \
              FROM {} WHERE {} GROUP BY {keys}, slot, rounded",
-            pages.records.table(),
-            pages.condition
-        );
-        let by_slot = format!(
-            "SELECT {keys}, any(any_stream) AS slot_stream, sum(records) AS slot_records, \
+        pages.records.table(),
+        pages.condition
+    );
+    let by_slot = format!(
+        "SELECT {keys}, any(any_stream) AS slot_stream, sum(records) AS slot_records, \
              (min(first_time), max(last_time), slot_records, {durations}, max(slowest)) AS counts FROM ({by_duration}) GROUP BY {keys}, slot"
-        );
-        let marks = [("class", "String", ""), ("roles", "UInt8", "")];
-        let record = Vec::from_iter(
-            read_columns(pages.records.signal).chain(marks).map(|(name, kind, _)| self.value(name, kind)),
-        );
-        // The limit allows one group more than the maximum, so that the caller can tell a truncated result.
-        let sql = format!(
-            "SELECT {}, groupArray(counts) FROM ({by_slot}) GROUP BY {keys} ORDER BY sum(slot_records) DESC LIMIT {}",
-            record.join(", "),
-            GROUPS_MAX + 1
-        );
-        Statement { sql, parameters }
-    }
-
-    /// The SQL for a column of a group's record.
-    fn value(&self, column: &str, kind: &str) -> String {
-        match (column, self.attributes.is_some()) {
-            ("stream", _) => "any(slot_stream)".to_owned(),
-            ("attributes", true) => "arrayMap(entry -> (entry.1, entry.2), entries)".to_owned(),
-            ("attribute_kinds", true) => "entries.3".to_owned(),
-            _ if self.columns.contains(column) => column.to_owned(),
-            ("body_kind", _) => format!("toUInt8({})", ValueKind::Str as u8),
-            _ => format!("defaultValueOfTypeName('{}')", kind.replace('\'', "\\'")),
-        }
-    }
+    );
+    let marks = [("class", "String", ""), ("roles", "UInt8", "")];
+    let record =
+        Vec::from_iter(read_columns(pages.records.signal).chain(marks).map(|(name, kind, _)| {
+            if name == "stream" { "any(slot_stream)".to_owned() } else { plan.value(name, kind) }
+        }));
+    // The limit allows one group more than the maximum, so that the caller can tell a truncated result.
+    let sql = format!(
+        "SELECT {}, if({}, groupArray(counts), []) FROM ({by_slot}) GROUP BY {keys} ORDER BY sum(slot_records) DESC LIMIT {}",
+        record.join(", "),
+        plan.is_sure_group(),
+        GROUPS_MAX + 1
+    );
+    Statement { sql, parameters }
 }
 
 /// The SQL for the shortest duration of the bucket of a duration; see [`record_store::traffic::Durations`].
@@ -346,39 +254,6 @@ pub(super) fn bucket_start(nanos: &str) -> String {
         "{nanos} - {nanos} % ((intDiv(roundDown({nanos}, CAST([100, {decades}], 'Array(Int64)')), 100) AS {unit}) \
          * multiIf({nanos} < 200 * {unit}, 1, {nanos} < 500 * {unit}, 2, 5))"
     )
-}
-
-/// The conditions that must all hold.
-fn conjuncts(filter: &Filter) -> Vec<&Filter> {
-    match filter {
-        Filter::And(all) => all.iter().flat_map(conjuncts).collect(),
-        other => vec![other],
-    }
-}
-
-/// The columns that a field is made of, besides attributes. `None` for a field that hardly two records share.
-fn field_columns(field: &Field, signal: Signal) -> Option<&'static [&'static str]> {
-    let is_span = signal == Signal::Spans;
-    Some(match field {
-        Field::Service => &["sender"],
-        Field::ScopeName | Field::Record(RecordField::ScopeVersion) => &["stream"],
-        Field::Scoped(AttributeScope::Resource | AttributeScope::Instrumentation, _) => &["stream"],
-        Field::Attribute(_) | Field::Scoped(AttributeScope::Record, _) => &[],
-        Field::Level | Field::Record(RecordField::SeverityNumber | RecordField::SeverityText) if is_span => {
-            &["severity", "status"]
-        }
-        Field::Level | Field::Record(RecordField::SeverityNumber | RecordField::SeverityText) => {
-            &["severity", "severity_text"]
-        }
-        Field::Record(RecordField::Kind) if is_span => &["kind"],
-        Field::Record(RecordField::Status) if is_span => &["status"],
-        Field::Record(RecordField::Name) if is_span => &["body"],
-        Field::EventName if !is_span => &["event_name"],
-        Field::Body => &["body", "body_kind"],
-        Field::Time | Field::TraceId | Field::SpanId | Field::EventName | Field::BodyPath(_) | Field::Record(_) => {
-            return None;
-        }
-    })
 }
 
 fn read_group(row: &mut RowReader<'_>) -> Option<CountedGroup> {

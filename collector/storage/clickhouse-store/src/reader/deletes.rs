@@ -7,11 +7,11 @@ use super::{ClickHouseStore, View};
 use crate::client::Shards;
 use crate::commits::{Commit, CommittedRun, Run, Subject};
 use crate::error::ClickHouseError;
-use crate::insert::insert_copies;
 use crate::limits::{DELETED_ID_BYTES, DELETES_MAX};
 use crate::row_binary::RowWriter;
 use crate::sample_insert::series_id;
 use crate::statement::{Parameters, Statement};
+use crate::table_insert::TableInsert;
 use basics::{TenantId, error_chain};
 use engine::ExternalDeleteError;
 use model::{CollectorId, LabelSet, Telemetry, TimeRange};
@@ -132,7 +132,7 @@ impl View {
         // The commit follows the list, so the delete takes effect as a whole or not at all.
         let hidden = self.wait(async {
             let columns = "tenant String, signal String, run UInt64, collector UInt32, id UInt64, expires UInt32";
-            insert_copies(self.client(), "deleted", columns, "", &rows).await?;
+            TableInsert::new("deleted", columns).send_copies(self.client(), &rows).await?;
             commit.publish(self.client()).await
         });
         hidden.map_err(unwritten)?;

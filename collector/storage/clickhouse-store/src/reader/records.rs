@@ -2,10 +2,11 @@
 //!
 //! Start at `Records::select`, then at `Pages::page`.
 
+use super::streams::RangeStreams;
 use super::{ClickHouseStore, View, covering};
 use crate::client::Shards;
 use crate::commits::CommittedRun;
-use crate::condition::{Bound, Streams, Translator, all_of, any_of};
+use crate::condition::{Bound, Translator, all_of, any_of};
 use crate::limits::LOOKUP_BYTES_MAX;
 use crate::row_binary::RowReader;
 use crate::rows::{Row, build_batches};
@@ -16,11 +17,11 @@ use engine::ExternalDeleteError;
 use model::{CollectorId, Filter, Signal, Stream, TimeRange};
 use record_store::{
     ExternalPages, ExternalRecords, ExternalStore, FetchError, FetchWatch, Grouping, Longest, Page, PageRequest,
-    RecordPredicate, Selection, TakeCounts,
+    RecordPredicate, Selection, SummaryRequest, TakeCounts, TakeSummaries, TimeSlots,
 };
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, OnceLock};
 
 /// The records of one tenant and signal at one moment.
 #[derive(Debug, Clone)]
@@ -41,8 +42,6 @@ pub(super) struct Pages {
     pub(super) parameters: Parameters,
     /// When they may have begun.
     pub(super) starts: TimeRange,
-    /// All streams of that time, once they were needed.
-    streams: OnceLock<Option<Streams>>,
 }
 
 impl ExternalStore for ClickHouseStore {
@@ -77,7 +76,7 @@ impl ExternalRecords for Records {
         let Some((_, starts)) = self.runs_within(TimeRange { start: Timestamp::MIN, ..range }, range.start) else {
             return Ok(Vec::new());
         };
-        let (streams, _) = self.view.list_streams(starts, watch)?;
+        let streams = self.view.list_streams(starts, watch)?;
         Ok(streams.into_values().collect())
     }
 
@@ -106,8 +105,7 @@ impl ExternalRecords for Records {
         }
         let records = self.clone();
         let condition = all_of(conditions);
-        let streams = OnceLock::new();
-        let all = Pages { records, filter: filter.clone(), condition, parameters, starts, streams };
+        let all = Pages { records, filter: filter.clone(), condition, parameters, starts };
         // The SQL may select too much, because the scan tests each fetched record again.
         let (matches, parameters) =
             all.translating(evaluate, watch, |translator| translator.translate(filter, Bound::Maybe));
@@ -211,6 +209,27 @@ impl ExternalPages for Pages {
         super::counts::count(self, grouping, evaluate, watch, take)
     }
 
+    fn summarize(
+        &self,
+        request: &SummaryRequest,
+        slots: &TimeSlots,
+        evaluate: RecordPredicate<'_>,
+        watch: &dyn FetchWatch,
+        take: TakeSummaries<'_>,
+    ) -> Result<Option<Box<dyn ExternalPages>>, FetchError> {
+        super::summaries::summarize(self, request, slots, evaluate, watch, take)
+    }
+
+    fn keep_sample(
+        &self,
+        count: usize,
+        salts: &BTreeMap<CollectorId, u64>,
+        evaluate: RecordPredicate<'_>,
+        watch: &dyn FetchWatch,
+    ) -> Result<(Box<dyn ExternalPages>, u64), FetchError> {
+        super::sample::keep_sample(self, count, salts, evaluate, watch)
+    }
+
     fn keep_longest(
         &self,
         longest: Longest,
@@ -229,12 +248,7 @@ impl Pages {
         watch: &dyn FetchWatch,
         work: impl FnOnce(&mut Translator<'_>) -> T,
     ) -> (T, Parameters) {
-        // A condition on streams lists the ids that match. A truncated list would lose records, so it is not used.
-        let all = || {
-            let (streams, are_all) = self.records.view.list_streams(self.starts, watch).ok()?;
-            are_all.then_some(streams)
-        };
-        let streams = || self.streams.get_or_init(all).clone();
+        let streams = RangeStreams { view: &self.records.view, range: self.starts, watch };
         let mut translator = Translator::new(self.records.signal, self.parameters.clone(), evaluate, &streams);
         (work(&mut translator), translator.parameters)
     }

@@ -5,15 +5,15 @@
 //!
 //! Start at `Series::find`.
 
+mod samples;
+
 use super::{ClickHouseStore, View};
 use crate::client::Shards;
 use crate::commits::CommittedRun;
 use crate::condition::all_of;
-use crate::limits::{
-    LOOKUP_BYTES_MAX, SAMPLES_BYTES_MAX, SAMPLES_PER_READ, SERIES_BYTES_MAX, SERIES_PER_READ_MAX, SERIES_TIMEOUT,
-};
+use crate::limits::{LOOKUP_BYTES_MAX, SERIES_BYTES_MAX, SERIES_TIMEOUT};
 use crate::row_binary::RowReader;
-use crate::sample_detail::{read_histogram, read_labels};
+use crate::sample_detail::read_labels;
 use crate::sample_insert::{EXEMPLAR, FLOAT, HISTOGRAM, HOUR_MS, series_id};
 use crate::statement::{Parameters, Statement};
 use basics::{TenantId, Timestamp};
@@ -21,10 +21,12 @@ use engine::ExternalDeleteError;
 use engine::series::RowKinds;
 use metric_store::{ExternalSeries, ExternalSeriesStore, FetchedSeries, SeriesFetchError};
 use model::{
-    CollectorId, Exemplar, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QueryWatch, Sample, SampleValue, SeriesError,
-    SeriesSelection, Telemetry, TimeRange,
+    CollectorId, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QueryWatch, SeriesError, SeriesSelection, Telemetry,
+    TimeRange,
 };
+use parking_lot::Mutex;
 use record_store::{FetchError, FetchWatch};
+use samples::{Load, SampleScope};
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -32,7 +34,11 @@ use std::time::Duration;
 
 /// The series of one tenant at one moment.
 #[derive(Debug)]
-struct Series(View);
+struct Series {
+    view: View,
+    /// The samples that were loaded, the most recently used last.
+    loads: Mutex<Vec<Load>>,
+}
 
 /// Ends the wait for ClickHouse when a query of series must stop.
 struct StopWatcher<'a>(&'a dyn QueryWatch);
@@ -54,13 +60,13 @@ impl FetchWatch for StopWatcher<'_> {
 
 impl ExternalSeriesStore for ClickHouseStore {
     fn series(&self, tenant: TenantId) -> Arc<dyn ExternalSeries> {
-        Arc::new(Series(self.view(Telemetry::Metrics, tenant)))
+        Arc::new(Series { view: self.view(Telemetry::Metrics, tenant), loads: Mutex::default() })
     }
 }
 
 impl ExternalSeries for Series {
     fn next_sequence(&self, collector: CollectorId) -> u64 {
-        self.0.runs.iter().filter(|run| run.collector == collector).map(|run| run.next_sequence).max().unwrap_or(0)
+        self.view.runs.iter().filter(|run| run.collector == collector).map(|run| run.next_sequence).max().unwrap_or(0)
     }
 
     fn find(
@@ -101,66 +107,22 @@ impl ExternalSeries for Series {
         let Some((runs, range)) = self.runs_within(first_ms, last_ms) else {
             return Ok(vec![FetchedSeries::default(); series.len()]);
         };
-        // The response size is unknown in advance. The first guess assumes a sample every 15 seconds, and the loop
-        // retries with a quarter of the series until both the statement and the response fit. The caller asks again for
-        // the series that are left.
-        let usual_samples = range.end.0.saturating_sub(range.start.0) / 15_000 + 1;
-        let mut count = usize::try_from(SAMPLES_PER_READ / usual_samples)
-            .unwrap_or(0)
-            .min(SERIES_PER_READ_MAX)
-            .min(series.len())
-            .max(1);
-        loop {
-            let mut parameters = Parameters::default();
-            // The ids alone would select the same rows, but the table is sorted by metric name first.
-            let names = BTreeSet::from_iter(series[..count].iter().map(|labels| labels.get(NAME_LABEL)));
-            let names = parameters.texts(names);
-            let ids = parameters.list("UInt64", series[..count].iter().map(series_id));
-            let sql = format!(
-                "SELECT series, groupArray((time, sequence, kind, start, value, detail)) FROM {} \
-                 WHERE {} AND name IN {names} AND series IN {ids} GROUP BY series",
-                self.0.client().table("samples"),
-                self.visible(&runs, range, kinds, &mut parameters)
-            );
-            let statement = Statement { sql, parameters };
-            // One series is fetched whatever its size, and charged afterwards.
-            let bytes_max = if count == 1 { SERIES_BYTES_MAX } else { SAMPLES_BYTES_MAX };
-            let fits = count == 1 || statement.parameters.fit();
-            let response = if fits {
-                self.0.fetch_whole(&statement, Shards::All, bytes_max, &StopWatcher(watch))
-            } else {
-                Err(FetchError::TooLarge)
-            };
-            watch.worked(0)?;
-            if count > 1 && matches!(response, Err(FetchError::TooLarge)) {
-                count = count.div_ceil(4);
-                continue;
-            }
-            let response =
-                response.map_err(|error| series_error(error, "a series has too many samples in this range"))?;
-            let found =
-                RowReader(&response.bytes).all(read_series).ok_or_else(|| self.malformed("a sample is invalid"))?;
-            let mut found: HashMap<u64, FetchedSeries> = found.into_iter().collect();
-            return Ok(series[..count]
-                .iter()
-                .map(|labels| found.remove(&series_id(labels)).unwrap_or_default())
-                .collect());
-        }
+        self.read_samples(series, &SampleScope { runs, range, kinds }, watch).map(|first| vec![first])
     }
 
     fn delete(&self, series: &BTreeSet<LabelSet>, first_ms: i64, last_ms: i64) -> Result<(), ExternalDeleteError> {
         let Some((runs, mut range)) = self.runs_within(first_ms, last_ms) else { return Ok(()) };
         // Other collectors end the totals that last grew within the range of the delete. A total may have grown after
         // its last stored sample, so the range extends to the requested end, but not into the future.
-        range.end.0 = range.end.0.max(last_ms.min(self.0.now.0 / 1_000_000).saturating_add(1));
+        range.end.0 = range.end.0.max(last_ms.min(self.view.now.0 / 1_000_000).saturating_add(1));
         // Sequences of samples are roughly insert times, so one bound serves all collectors. It covers every sample of
         // the range in this snapshot, and spares later inserts.
         let next_sequence = runs.iter().map(|run| run.next_sequence).max().unwrap_or(0);
-        self.0.delete(series.iter().map(|labels| (CollectorId(0), series_id(labels))), range, next_sequence)
+        self.view.delete(series.iter().map(|labels| (CollectorId(0), series_id(labels))), range, next_sequence)
     }
 
     fn is_incomplete(&self) -> bool {
-        self.0.is_incomplete.load(Ordering::Relaxed)
+        self.view.is_incomplete.load(Ordering::Relaxed)
     }
 }
 
@@ -168,17 +130,20 @@ impl Series {
     /// The runs with samples in a range, and the part of the range that they cover, in milliseconds.
     fn runs_within(&self, first_ms: i64, last_ms: i64) -> Option<(Vec<CommittedRun>, TimeRange)> {
         let range = TimeRange { start: Timestamp(first_ms), end: Timestamp(last_ms.saturating_add(1)) };
-        let runs = Vec::from_iter(self.0.runs.iter().filter(|run| !run.times.intersect(range).is_empty()).copied());
+        let runs = Vec::from_iter(self.view.runs.iter().filter(|run| !run.times.intersect(range).is_empty()).copied());
         super::covering(runs.iter()).map(|times| (runs, times.intersect(range)))
     }
 
     /// The condition for the rows of `samples` that count.
     fn visible(&self, runs: &[CommittedRun], range: TimeRange, kinds: RowKinds, parameters: &mut Parameters) -> String {
-        let committed = self.0.committed_by(runs, parameters);
+        let committed = self.view.committed_by(runs, parameters);
         let start = parameters.number("Int64", range.start.0);
         let end = parameters.number("Int64", range.end.0);
-        let conditions = [format!("time >= {start} AND time < {end}"), has_kind(kinds)];
-        all_of(committed.into_iter().chain(conditions).chain(self.0.undeleted(range, parameters)))
+        // The table is sorted by the hour, which ClickHouse does not derive from a condition on the time.
+        let hours =
+            format!("intDiv(time, {HOUR_MS}) BETWEEN intDiv({start}, {HOUR_MS}) AND intDiv({end} - 1, {HOUR_MS})");
+        let conditions = [format!("time >= {start} AND time < {end}"), hours, has_kind(kinds)];
+        all_of(committed.into_iter().chain(conditions).chain(self.view.undeleted(range, parameters)))
     }
 
     /// `None` if no series can match.
@@ -192,8 +157,8 @@ impl Series {
         let mut parameters = Parameters::default();
         let [first, last] =
             [range.start.0, range.end.0 - 1].map(|time_ms| parameters.number("Int64", time_ms.div_euclid(HOUR_MS)));
-        let table = self.0.client().table("series");
-        let tenant = parameters.text(&self.0.tenant);
+        let table = self.view.client().table("series");
+        let tenant = parameters.text(&self.view.tenant);
         let source =
             format!("FROM {table} WHERE tenant = {tenant} AND hour BETWEEN {first} AND {last} AND {}", has_kind(kinds));
         let mut listed = ListedSeries { source, parameters, unchecked: Vec::new() };
@@ -229,14 +194,14 @@ impl Series {
         }
         // A delete leaves the rows of `series` in place. So in a range with deletes, a series is listed only if it
         // still has a visible sample. Both tables are sharded by series, so each shard can test that locally.
-        if self.0.undeleted(range, &mut Parameters::default()).is_some() {
+        if self.view.undeleted(range, &mut Parameters::default()).is_some() {
             let visible = self.visible(&runs, range, kinds, &mut listed.parameters);
             let name = selection
                 .matchers
                 .iter()
                 .find_map(metric_store::matcher_metric)
                 .map(|name| format!("name = {}", listed.parameters.text(name)));
-            let samples = self.0.client().local_table("samples");
+            let samples = self.view.client().local_table("samples");
             let condition = all_of([visible].into_iter().chain(name));
             listed.source += &format!(" AND series IN (SELECT series FROM {samples} WHERE {condition})");
         }
@@ -287,7 +252,7 @@ impl Series {
         watch: &dyn QueryWatch,
         row: impl FnMut(&mut RowReader<'_>) -> Option<T>,
     ) -> Result<Vec<T>, SeriesFetchError> {
-        let response = self.0.fetch_whole(statement, Shards::All, bytes_max, &StopWatcher(watch));
+        let response = self.view.fetch_whole(statement, Shards::All, bytes_max, &StopWatcher(watch));
         watch.worked(0)?;
         let response = response.map_err(|error| series_error(error, "too many series match"))?;
         let bytes = isize::try_from(response.bytes.len()).unwrap_or(isize::MAX);
@@ -299,7 +264,7 @@ impl Series {
 
     /// Reports a response that cannot be used.
     fn malformed(&self, why: &'static str) -> SeriesFetchError {
-        self.0.malformed(why);
+        self.view.malformed(why);
         SeriesFetchError::Failed
     }
 }
@@ -330,27 +295,4 @@ fn has_kind(kinds: RowKinds) -> String {
         "kind IN ({})",
         Vec::from_iter(all.iter().filter(|(_, has)| *has).map(|(kind, _)| kind.to_string())).join(", ")
     )
-}
-
-fn read_series(row: &mut RowReader<'_>) -> Option<(u64, FetchedSeries)> {
-    let id = row.u64()?;
-    let mut series = FetchedSeries::default();
-    let mut all = row.list(|row| Some(((row.i64()?, row.u64()?), row.u8()?, row.i64()?, row.f64()?, row.bytes()?)))?;
-    // `groupArray` guarantees no order. Samples of equal time are sorted by sequence, so the latest write is last.
-    all.sort_unstable_by_key(|(order, ..)| *order);
-    for ((time_ms, _), kind, start_ms, value, detail) in all {
-        match kind {
-            FLOAT => series.samples.push_sample(Sample { time_ms, start_ms, value: SampleValue::Float(value) }),
-            HISTOGRAM => {
-                let histogram = Arc::new(read_histogram(&mut RowReader(detail), value)?);
-                series.samples.push_sample(Sample { time_ms, start_ms, value: SampleValue::Histogram(&histogram) });
-            }
-            _ => series.exemplars.push(Exemplar {
-                time_ms,
-                value,
-                labels: read_labels(&mut RowReader(detail), &mut |text| text.into())?,
-            }),
-        }
-    }
-    Some((id, series))
 }

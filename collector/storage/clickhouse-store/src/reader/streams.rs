@@ -2,10 +2,11 @@
 
 use super::View;
 use crate::client::Shards;
-use crate::condition::Streams;
+use crate::condition::{StreamAspect, StreamSource, Streams};
 use crate::insert::unix_hour;
 use crate::limits::{
-    CACHED_STREAMS_BYTES_MAX, LISTED_STREAMS_MAX, LOOKUP_BYTES_MAX, STREAM_LISTS_MAX, STREAMS_PER_PARAMETER_MAX,
+    CACHED_STREAMS_BYTES_MAX, LISTED_STREAMS_MAX, LOOKUP_BYTES_MAX, NAMED_STREAMS_MAX, STREAM_LISTS_MAX,
+    STREAMS_PER_PARAMETER_MAX,
 };
 use crate::row_binary::RowReader;
 use crate::statement::{Parameters, Statement};
@@ -22,31 +23,87 @@ pub(super) struct StreamCache {
     text_bytes: u64,
 }
 
-/// The ids of the streams of a snapshot, by the first and the last hour of a range. One request may make dozens of scans.
-pub(super) type StreamLists = HashMap<[u32; 2], Vec<u64>>;
+/// The ids of the streams of a snapshot. One request may make dozens of scans.
+pub(super) type StreamLists = HashMap<ListKey, Vec<u64>>;
 
-impl View {
-    /// The streams with records in the hours of a range, and whether those are all.
-    pub(super) fn list_streams(&self, range: TimeRange, watch: &dyn FetchWatch) -> Result<(Streams, bool), FetchError> {
-        let ids = self.list_stream_ids(range, watch)?;
-        // A list that has reached the limit may have been truncated.
-        let are_all = ids.len() < LISTED_STREAMS_MAX;
-        Ok((self.find_streams(ids.into_iter().collect(), range, watch)?, are_all))
+#[derive(Debug, PartialEq, Eq, Hash)]
+pub(super) struct ListKey {
+    /// The first and the last.
+    hours: [u32; 2],
+    aspect: StreamAspect,
+    limit: usize,
+}
+
+/// The streams with records in the hours of a range.
+pub(super) struct RangeStreams<'a> {
+    pub(super) view: &'a View,
+    pub(super) range: TimeRange,
+    pub(super) watch: &'a dyn FetchWatch,
+}
+
+impl StreamSource for RangeStreams<'_> {
+    fn list(&self, aspect: &StreamAspect) -> Option<Streams> {
+        let limit = if *aspect == StreamAspect::Whole { NAMED_STREAMS_MAX } else { LISTED_STREAMS_MAX };
+        let ids = self.view.list_stream_ids(self.range, aspect, limit, self.watch).ok()?;
+        // A list that has reached the limit may have been truncated, and a condition from it would lose records.
+        if ids.len() >= limit {
+            return None;
+        }
+        self.view.find_streams(ids.into_iter().collect(), self.range, self.watch).ok()
     }
 
-    fn list_stream_ids(&self, range: TimeRange, watch: &dyn FetchWatch) -> Result<Vec<u64>, FetchError> {
-        let hours = [range.start, range.end].map(unix_hour);
-        if let Some(ids) = self.stream_lists.lock().get(&hours) {
+    fn condition(&self, aspect: &StreamAspect, ids: &[u64], parameters: &mut Parameters) -> String {
+        let is_listed = format!("stream IN {}", parameters.long_list(ids.iter().copied()));
+        if *aspect == StreamAspect::Whole {
+            return is_listed;
+        }
+        let key = aspect_key(aspect, parameters);
+        let within = self.view.streams_within(self.range, parameters);
+        format!("stream GLOBAL IN (SELECT stream {within} AND {key} GLOBAL IN (SELECT {key} {within} AND {is_listed}))")
+    }
+}
+
+/// The SQL for a number that is equal for the streams that agree in an aspect.
+fn aspect_key(aspect: &StreamAspect, parameters: &mut Parameters) -> String {
+    match aspect {
+        StreamAspect::Whole => "stream".to_owned(),
+        StreamAspect::Resource => "xxh3(resource)".to_owned(),
+        StreamAspect::Scope => "xxh3(scope)".to_owned(),
+        StreamAspect::Attribute(word) => {
+            format!("if(position(scope, {}) > 0, stream, xxh3(resource))", parameters.text(&format!("\"{word}")))
+        }
+    }
+}
+
+impl View {
+    /// The streams with records in the hours of a range, up to a limit.
+    pub(super) fn list_streams(&self, range: TimeRange, watch: &dyn FetchWatch) -> Result<Streams, FetchError> {
+        let mut ids = self.list_stream_ids(range, &StreamAspect::Whole, NAMED_STREAMS_MAX, watch)?;
+        if ids.len() >= NAMED_STREAMS_MAX {
+            ids = self.list_stream_ids(range, &StreamAspect::Whole, LISTED_STREAMS_MAX, watch)?;
+        }
+        self.find_streams(ids.into_iter().collect(), range, watch)
+    }
+
+    fn list_stream_ids(
+        &self,
+        range: TimeRange,
+        aspect: &StreamAspect,
+        limit: usize,
+        watch: &dyn FetchWatch,
+    ) -> Result<Vec<u64>, FetchError> {
+        let key = ListKey { hours: [range.start, range.end].map(unix_hour), aspect: aspect.clone(), limit };
+        if let Some(ids) = self.stream_lists.lock().get(&key) {
             return Ok(ids.clone());
         }
         let mut parameters = Parameters::default();
         let within = self.streams_within(range, &mut parameters);
-        let statement =
-            Statement { sql: format!("SELECT DISTINCT stream {within} LIMIT {LISTED_STREAMS_MAX}"), parameters };
+        let sql = format!("SELECT min(stream) {within} GROUP BY {} LIMIT {limit}", aspect_key(aspect, &mut parameters));
+        let statement = Statement { sql, parameters };
         let ids = self.fetch_rows(&statement, Shards::Reachable, LOOKUP_BYTES_MAX, watch, |row| row.u64())?;
         let mut lists = self.stream_lists.lock();
         if lists.len() < STREAM_LISTS_MAX {
-            lists.insert(hours, ids.clone());
+            lists.insert(key, ids.clone());
         }
         Ok(ids)
     }
@@ -92,6 +149,13 @@ impl View {
             cache.text_bytes += text_bytes;
             cache.tenants.entry(self.tenant.clone()).or_default().extend(streams.iter().cloned());
             found.extend(streams);
+        }
+        // An operator may have emptied the table. Such records are shown without their resource, in a result that is marked.
+        for id in missing {
+            found.entry(id).or_insert_with(|| {
+                self.malformed("the table `streams` lacks the resource of some records");
+                Arc::default()
+            });
         }
         Ok(found)
     }

@@ -7,6 +7,7 @@
 
 use crate::scan::HeldMemory;
 use filter::{Number, Stop};
+use record_store::{NumberKind, SUM_PIECE_BITS};
 
 /// A sum so far.
 #[derive(Debug, Clone, Default)]
@@ -53,6 +54,28 @@ impl ExactSum {
                 } else {
                     self.doubles.add(number, held)?;
                 }
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds a database's sum of `count` numbers; see [`record_store::Numbers::sum`].
+    pub(super) fn add_pieces(
+        &mut self,
+        sum: [i128; 3],
+        kind: NumberKind,
+        count: u64,
+        held: &mut HeldMemory<'_>,
+    ) -> Result<(), Stop> {
+        let [whole, fractions @ ..] = sum;
+        self.count += count;
+        self.integers += whole;
+        self.has_doubles |= kind == NumberKind::Double;
+        let mut unit = 1.0;
+        for fraction in fractions {
+            unit /= (1_u64 << SUM_PIECE_BITS) as f64;
+            for piece in pieces(fraction) {
+                self.doubles.add(piece * unit, held)?;
             }
         }
         Ok(())

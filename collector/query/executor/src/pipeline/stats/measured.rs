@@ -9,7 +9,8 @@ use super::statistic::Statistic;
 use crate::scan::HeldMemory;
 use basics::Timestamp;
 use filter::{Number, Stop};
-use model::{Amount, AmountKind, Value};
+use model::{Amount, AmountKind, Field, RecordField, TimeRange, Value};
+use record_store::{GroupSummary, NumberKind};
 
 /// What a value contributes to a figure.
 #[derive(Debug, Clone, Copy)]
@@ -103,6 +104,39 @@ impl RunningStat {
             Measure::Time(_) | Measure::Nothing => return Ok(()),
         };
         statistic.add(number, held)
+    }
+
+    /// Adds the measure at `index` of a group that a database has aggregated.
+    pub(super) fn add_summary(
+        &mut self,
+        summary: &GroupSummary,
+        index: usize,
+        field: &Field,
+        empty: &Statistic,
+        held: &mut HeldMemory<'_>,
+    ) -> Result<(), Stop> {
+        let numbers = &summary.numbers[index];
+        if numbers.kind == NumberKind::Missing {
+            return Ok(());
+        }
+        if *field == Field::Record(RecordField::Duration) {
+            let of_kind = self.for_kind(AmountKind::Duration, empty, held)?;
+            of_kind.count += summary.records;
+            return of_kind.statistic.add_numbers(numbers, NumberKind::Double, summary.records, held);
+        }
+        self.numbers += summary.records;
+        self.plain.add_numbers(numbers, numbers.kind, summary.records, held)
+    }
+
+    /// Adds the first and the last time of some records.
+    pub(super) fn add_ends(
+        &mut self,
+        times: TimeRange,
+        empty: &Statistic,
+        held: &mut HeldMemory<'_>,
+    ) -> Result<(), Stop> {
+        self.add(Measure::Time(times.start.0), empty, held)?;
+        self.add(Measure::Time(times.end.0 - 1), empty, held)
     }
 
     /// Adds another figure of the same function.

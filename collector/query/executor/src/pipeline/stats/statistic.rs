@@ -5,6 +5,7 @@ use crate::limits::EXACT_NUMBERS_MAX;
 use crate::quantile_sketch::QuantileSketch;
 use crate::scan::HeldMemory;
 use filter::{Number, Stop};
+use record_store::{NumberKind, Numbers};
 use std::cmp::Ordering;
 
 /// A figure so far.
@@ -49,6 +50,31 @@ impl Statistic {
                 numbers.push(number);
             }
             Statistic::Sketch { sketch, .. } => sketch.add(number, held)?,
+        }
+        Ok(())
+    }
+
+    /// Adds what a database has computed of `count` numbers, as numbers of this kind.
+    pub(super) fn add_numbers(
+        &mut self,
+        numbers: &Numbers,
+        kind: NumberKind,
+        count: u64,
+        held: &mut HeldMemory<'_>,
+    ) -> Result<(), Stop> {
+        if let Statistic::Sum(sum) | Statistic::Average(sum) = self {
+            return sum.add_pieces(numbers.sum, kind, count, held);
+        }
+        if numbers.is_rounded {
+            self.become_sketch(held)?;
+        }
+        for ((double, repeats), (integer, _)) in numbers.values.iter().zip(numbers.integers()) {
+            let number = if kind == NumberKind::Int { Number::Int(integer) } else { Number::Double(*double) };
+            if let Statistic::Sketch { sketch, .. } = self {
+                sketch.add_repeated(number, *repeats, held)?;
+            } else {
+                self.add(number, held)?;
+            }
         }
         Ok(())
     }

@@ -1,0 +1,241 @@
+//! Has ClickHouse compute counts, sums, extremes and distributions, for any number of groups.
+//!
+//! Start at [`summarize`].
+
+use super::counts::bucket_start;
+use super::plan::{NANOS, Plan, slot_number};
+use super::records::Pages;
+use crate::condition::{Translator, UNREADABLE_KIND, all_of, not};
+use crate::limits::{EXACT_VALUES_MAX, SUMMARY_ROW_BYTES_MAX};
+use crate::row_binary::RowReader;
+use crate::rows::{Row, build_batches};
+use crate::schema::read_columns;
+use crate::statement::{Parameters, Statement};
+use basics::Timestamp;
+use model::{Field, Filter, RecordField, Signal, TimeRange};
+use record_store::{
+    Aggregation, ExternalPages, FetchError, FetchWatch, GroupSummary, Measure, NumberKind, Numbers, RecordPredicate,
+    SUM_PIECE_BITS, SummaryRequest, TakeSummaries, TimeSlots,
+};
+
+/// Rounding away these bits of a double leaves 8 of its 52, which changes it by at most 0.2 %.
+const DROPPED_BITS: u32 = 44;
+const DURATION: Field = Field::Record(RecordField::Duration);
+
+struct SummaryPlan<'a> {
+    request: &'a SummaryRequest,
+    groups: Plan,
+    /// Each measured field, with the SQL for its kind and its number.
+    numbers: Vec<(&'a Field, String)>,
+}
+
+pub(super) fn summarize(
+    pages: &Pages,
+    request: &SummaryRequest,
+    slots: &TimeSlots,
+    evaluate: RecordPredicate<'_>,
+    watch: &dyn FetchWatch,
+    take: TakeSummaries<'_>,
+) -> Result<Option<Box<dyn ExternalPages>>, FetchError> {
+    let view = &pages.records.view;
+    let signal = pages.records.signal;
+    let (plan, parameters) =
+        pages.translating(evaluate, watch, |translator| SummaryPlan::new(pages, request, translator));
+    let plan = plan.ok_or(FetchError::Unsupported)?;
+    let statement = plan.statement(&pages.and(all_of(plan.groups.exact.clone()), parameters.clone()), slots);
+    if !statement.fits() {
+        return Err(FetchError::TooLarge);
+    }
+    let evaluated = Filter::And(plan.groups.evaluated.clone());
+    let mut has_rest = false;
+    view.fetch_portions(&statement, SUMMARY_ROW_BYTES_MAX, watch, |input| {
+        let mut read = input.whole_rows(|row| Some((Row::read(row, signal)?, read_summary(row, &request.measures)?)));
+        let count = read.len();
+        read.retain(|(_, summary)| summary.records > 0);
+        has_rest |= read.len() < count;
+        // Batches sort their records by time, and the summaries must stay aligned with them.
+        read.sort_by_key(|(row, _)| row.time);
+        let numbered = (0..).zip(read).map(|(number, (row, summary))| (row.numbered_in_time(number), summary));
+        let (rows, mut summaries): (Vec<_>, Vec<_>) = numbered.unzip();
+        let streams = view.find_streams(rows.iter().map(|row| row.stream).collect(), pages.starts, watch)?;
+        let batches = build_batches(signal, rows.iter(), &|id| streams.get(&id).cloned());
+        let batches = batches.ok_or_else(|| view.malformed("a group has an invalid value"))?;
+        for (summary, passes) in summaries.iter_mut().zip(evaluate(&evaluated, &batches)?) {
+            if !passes {
+                summary.records = 0;
+            }
+        }
+        let mut first = 0;
+        for batch in &batches {
+            take(batch, &summaries[first..first + batch.len()])?;
+            first += batch.len();
+        }
+        Ok(count)
+    })?;
+    if !has_rest {
+        return Ok(None);
+    }
+    let are_readable = plan.numbers.iter().map(|(_, sql)| format!("tupleElement({sql}, 1) != {UNREADABLE_KIND}"));
+    let is_summarized = all_of(are_readable.chain([plan.groups.is_sure_record()]));
+    Ok(Some(Box::new(pages.and(not(&is_summarized), parameters))))
+}
+
+impl<'a> SummaryPlan<'a> {
+    fn new(pages: &Pages, request: &'a SummaryRequest, translator: &mut Translator<'_>) -> Option<SummaryPlan<'a>> {
+        let fields = Vec::from_iter(request.fields.iter().filter(|field| **field != Field::TraceId).cloned());
+        let mut groups = Plan::new(pages, &fields, translator)?;
+        if fields.len() < request.fields.len() {
+            groups.columns.insert("trace_id");
+        }
+        // It tells a derived status from one that was sent, and likewise for attributes.
+        if pages.records.signal == Signal::Spans && fields.contains(&Field::Record(RecordField::Status)) {
+            groups.columns.insert("added_attributes");
+        }
+        for label in &request.json_labels {
+            groups.add_json_label(label, &mut translator.parameters)?;
+        }
+        let mut numbers = Vec::new();
+        for Measure { field, .. } in &request.measures {
+            if numbers.iter().all(|(known, _)| *known != field) {
+                numbers.push((field, translator.number(field)?));
+            }
+        }
+        Some(SummaryPlan { request, groups, numbers })
+    }
+
+    /// One row for each group and slot: a record, and then what [`read_summary`] reads.
+    fn statement(&self, pages: &Pages, slots: &TimeSlots) -> Statement {
+        let mut parameters = pages.parameters.clone();
+        let mut keys = vec![self.groups.key_names(), "slot".to_owned()];
+        let mut selected = vec![
+            self.groups.key_expressions(),
+            format!("{} AS slot", slot_number(slots, &mut parameters)),
+            format!(
+                "any(stream) AS any_stream, min({NANOS}) AS first_time, max({NANOS}) AS last_time, count() AS records"
+            ),
+        ];
+        let mut is_sure = vec![self.groups.is_sure_group()];
+        for (index, (_, sql)) in self.numbers.iter().enumerate() {
+            selected.push(format!("tupleElement({sql} AS number{index}, 1) AS kind{index}"));
+            keys.push(format!("kind{index}"));
+            is_sure.push(format!("kind{index} != {UNREADABLE_KIND}"));
+        }
+        if self.request.separates_roots {
+            selected.push("any(parent_span_id) AS any_parent".to_owned());
+            keys.push("empty(parent_span_id)".to_owned());
+        }
+        if self.request.wants_slowest {
+            selected.push(format!("max(duration) AS longest, argMax(({NANOS}, trace_id), duration) AS slowest"));
+        }
+        let mut results =
+            Vec::from_iter(read_columns(pages.records.signal).map(|(name, kind, _)| self.value(name, kind)));
+        results.push(format!("first_time, last_time, toUInt64(if({}, records, 0))", all_of(is_sure)));
+        for (position, measure) in self.request.measures.iter().enumerate() {
+            let index = self.numbers.iter().position(|(field, _)| **field == measure.field).expect("it was listed");
+            let sql = aggregate(measure, &format!("number{index}.2"), &mut parameters);
+            selected.push(format!("{sql} AS measure{position}"));
+            results.push(format!("toUInt8(kind{index}), measure{position}"));
+        }
+        let sql = format!(
+            "SELECT {} FROM (SELECT {} FROM {} WHERE {} GROUP BY {})",
+            results.join(", "),
+            selected.join(", "),
+            pages.records.table(),
+            pages.condition,
+            keys.join(", ")
+        );
+        Statement { sql, parameters }
+    }
+
+    fn value(&self, column: &str, kind: &str) -> String {
+        let sql = match column {
+            "time" if self.request.wants_slowest => "slowest.1",
+            "trace_id" if self.request.wants_slowest => "slowest.2",
+            "duration" if self.request.wants_slowest => "longest",
+            "parent_span_id" if self.request.separates_roots => "any_parent",
+            "time" => "first_time",
+            "stream" => "any_stream",
+            _ => return self.groups.value(column, kind),
+        };
+        sql.to_owned()
+    }
+}
+
+/// The SQL for the tuple that [`read_numbers`] reads.
+fn aggregate(measure: &Measure, number: &str, parameters: &mut Parameters) -> String {
+    match &measure.aggregation {
+        Aggregation::Sum if measure.field == DURATION => {
+            "(sum(toInt128(duration)), toInt128(0), toInt128(0))".to_owned()
+        }
+        // Each step is exact, so the sum does not depend on the order of the rows.
+        Aggregation::Sum => {
+            let first = scaled_fraction(number);
+            let second = scaled_fraction(&first);
+            let sums = [number, &first, &second].map(|piece| format!("sum(toInt128(toInt64({piece})))"));
+            format!("({})", sums.join(", "))
+        }
+        Aggregation::Extremes => format!("(min({number}), max({number}))"),
+        Aggregation::Values => {
+            let half = 1_u64 << (DROPPED_BITS - 1);
+            let key = format!("bitShiftRight(reinterpretAsUInt64({number}) + {half}, {DROPPED_BITS})");
+            format!(
+                "(if(count() <= {EXACT_VALUES_MAX}, groupArray({EXACT_VALUES_MAX})({number}), []), \
+                 if(count() <= {EXACT_VALUES_MAX}, ([], []), {}), min({number}), max({number}))",
+                counts_by(&key)
+            )
+        }
+        Aggregation::DurationBuckets => counts_by(&bucket_start(&format!("toInt64({number})"))),
+        Aggregation::Classes(bounds) => {
+            counts_by(&format!("roundDown(toInt64({number}), {})", parameters.list("Int64", bounds)))
+        }
+    }
+}
+
+fn scaled_fraction(number: &str) -> String {
+    format!("(({number} - trunc({number})) * {})", 1_u64 << SUM_PIECE_BITS)
+}
+
+/// The SQL for two lists: the values of an integer, and their numbers of rows.
+fn counts_by(key: &str) -> String {
+    format!("sumMap([toInt64({key})], [toUInt64(1)])")
+}
+
+fn read_summary(row: &mut RowReader<'_>, measures: &[Measure]) -> Option<GroupSummary> {
+    Some(GroupSummary {
+        times: TimeRange { start: Timestamp(row.i64()?), end: Timestamp(row.i64()?.saturating_add(1)) },
+        records: row.u64()?,
+        numbers: measures.iter().map(|measure| read_numbers(row, &measure.aggregation)).collect::<Option<_>>()?,
+    })
+}
+
+fn read_numbers(row: &mut RowReader<'_>, aggregation: &Aggregation) -> Option<Numbers> {
+    let kind = match row.u8()? {
+        1 => NumberKind::Int,
+        2 => NumberKind::Double,
+        _ => NumberKind::Missing,
+    };
+    let mut numbers = Numbers { kind, sum: [0; 3], values: Vec::new(), is_rounded: false };
+    match aggregation {
+        Aggregation::Sum => numbers.sum = [row.fixed()?, row.fixed()?, row.fixed()?].map(i128::from_le_bytes),
+        Aggregation::Extremes => numbers.values = vec![(row.f64()?, 1), (row.f64()?, 1)],
+        Aggregation::Values => {
+            numbers.values = row.list(|row| Some((row.f64()?, 1)))?;
+            numbers.is_rounded = numbers.values.is_empty();
+            numbers.values.extend(read_counts(row, |key| f64::from_bits(key.cast_unsigned() << DROPPED_BITS))?);
+            // Many values may equal a limit, such as a timeout, and no quantile may exceed that.
+            let least = row.f64()?;
+            let greatest = row.f64()?;
+            for (value, _) in &mut numbers.values {
+                *value = value.max(least).min(greatest);
+            }
+        }
+        Aggregation::DurationBuckets | Aggregation::Classes(_) => numbers.values = read_counts(row, |key| key as f64)?,
+    }
+    Some(numbers)
+}
+
+fn read_counts(row: &mut RowReader<'_>, decode: fn(i64) -> f64) -> Option<Vec<(f64, u64)>> {
+    let keys = row.list(RowReader::i64)?;
+    let counts = row.list(RowReader::u64)?;
+    Some(keys.into_iter().map(decode).zip(counts).collect())
+}

@@ -1,0 +1,95 @@
+//! What a query asks a database to aggregate, and what it gets back; see [`ExternalPages::summarize`](crate::ExternalPages::summarize).
+
+use model::{Field, TimeRange};
+
+/// The bits after the point that each further piece of [`Numbers::sum`] holds.
+pub const SUM_PIECE_BITS: i32 = 50;
+
+/// How records are grouped, and what is computed for each group.
+#[derive(Debug, Clone, Default)]
+pub struct SummaryRequest {
+    /// The fields that are read from a group's record. Its time is that of one of the group; its other fields are arbitrary.
+    pub fields: Vec<Field>,
+    /// The labels of LogQL's `| json` that are read from that record's body.
+    pub json_labels: Vec<Box<str>>,
+    /// Whether spans without a parent are in other groups than those with one.
+    pub separates_roots: bool,
+    /// Whether that record has the time, the duration and the trace of the group's slowest span.
+    pub wants_slowest: bool,
+    /// The numeric fields, each with what is needed of it.
+    pub measures: Vec<Measure>,
+}
+
+/// A computation over the numbers of a field. Durations of spans are in nanoseconds.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Measure {
+    /// The field.
+    pub field: Field,
+    /// What is computed.
+    pub aggregation: Aggregation,
+}
+
+/// What [`Numbers`] has.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Aggregation {
+    /// The exact sum.
+    Sum,
+    /// The least and the greatest, as two values.
+    Extremes,
+    /// All values. Those of a large group are rounded by up to 0.2 %.
+    Values,
+    /// The values, rounded down to the buckets of [`Durations`](crate::traffic::Durations).
+    DurationBuckets,
+    /// The values, rounded down to these ascending bounds. Lower ones become the first.
+    Classes(Vec<i64>),
+}
+
+/// Matches that are alike, within one time slot.
+#[derive(Debug)]
+pub struct GroupSummary {
+    /// From the first one to just after the last one.
+    pub times: TimeRange,
+    /// How many there are; 0 if the group is to be ignored.
+    pub records: u64,
+    /// One for each measure.
+    pub numbers: Vec<Numbers>,
+}
+
+/// What all records of a group have in a measured field.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum NumberKind {
+    /// Nothing that reads as a number, a duration or a size.
+    Missing,
+    /// An integer that a double holds exactly.
+    Int,
+    /// A finite double.
+    Double,
+}
+
+/// The result of a [`Measure`].
+#[derive(Debug)]
+pub struct Numbers {
+    /// The type of the numbers.
+    pub kind: NumberKind,
+    /// The sum of the whole parts, and those of the first and second [`SUM_PIECE_BITS`] after the point.
+    pub sum: [i128; 3],
+    /// Each with its number of records, in no order.
+    pub values: Vec<(f64, u64)>,
+    /// Whether [`Aggregation::Values`] had to round.
+    pub is_rounded: bool,
+}
+
+impl Measure {
+    /// A computation over the durations of spans.
+    pub fn for_duration(aggregation: Aggregation) -> Measure {
+        Measure { field: Field::Record(model::RecordField::Duration), aggregation }
+    }
+}
+
+impl Numbers {
+    /// The values of a field of integers, each with its number of records.
+    #[expect(clippy::cast_possible_truncation, reason = "the values are whole, and below 2^53")]
+    pub fn integers(&self) -> impl Iterator<Item = (i64, u64)> {
+        self.values.iter().map(|(value, count)| (*value as i64, *count))
+    }
+}
