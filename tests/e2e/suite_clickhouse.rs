@@ -7,7 +7,9 @@ mod examples;
 mod faults;
 mod moving;
 mod operation;
+mod other_servers;
 mod promql_scripts;
+mod pushdown;
 mod rules;
 mod same_results;
 
@@ -31,6 +33,8 @@ const FRUGAL: [&str; 5] = [
     "--log_processors_profiles=0",
     "--max_threads=1",
 ];
+/// The configuration of a server that logs its statements.
+const QUERY_LOG: &str = "<query_log><database>system</database><table>query_log</table></query_log>";
 
 /// ClickHouse, and the directories of its collectors.
 struct Fleet {

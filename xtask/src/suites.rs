@@ -226,7 +226,15 @@ pub(crate) const SUITES: &[Suite] = &[
         budget: seconds(380),
         installation: seconds(30),
         subjects: &["clickhouse-store", "clickhouse-writer", "executor", "collector"],
-        needs: &[LINUX, Need::Node, PYTHON, CLICKHOUSE, Need::Data(PROMQL_SCRIPTS), Need::Data(LABELLED_INCIDENTS)],
+        needs: &[
+            LINUX,
+            Need::Node,
+            PYTHON,
+            NGINX,
+            CLICKHOUSE,
+            Need::Data(PROMQL_SCRIPTS),
+            Need::Data(LABELLED_INCIDENTS),
+        ],
         steps: &[at_once(3, E2E)],
         ..USUAL
     },

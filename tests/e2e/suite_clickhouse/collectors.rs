@@ -4,7 +4,7 @@ use super::{Fleet, build_plan, process_name};
 use crate::calls::*;
 use crate::endings::{all_spans, start_ready, stopped_cleanly};
 use crate::tokens::{new_token, write_tokens};
-use clickhouse_store::{Insert, KnownStreams, Run};
+use clickhouse_store::{Insert, Run};
 use model::{CollectorId, Signal, SpanKind};
 use query_testkit::{new_logs, record};
 use record_store::RetentionRules;
@@ -149,7 +149,7 @@ fn a_request_that_two_collectors_write_at_the_same_time_is_found_once() {
         let mut insert = Insert::new(Signal::Logs, CollectorId(collector));
         let run = Run::random();
         let (resolved, _) = new_logs(position, &[record("paid")], None).resolve(Signal::Logs);
-        insert.add(&tenant, resolved, &rules.for_name(None), &mut KnownStreams::default());
+        insert.add(&tenant, resolved, &rules.for_name(None));
         insert.identify_request(&tenant, position.into(), crate::ways_in::now());
         tokio::time::sleep(delay).await;
         let dropped = insert.drop_retries(&client, run, Duration::from_secs(600)).await.unwrap();

@@ -1,9 +1,11 @@
 //! Searches over three shards find exactly what the naive reference finds, in its order.
 
+mod aggregates;
+
 use super::examples::search_examples;
 use super::three_shards;
 use basics::{MemoryBudget, TenantId, TenantName, Timestamp};
-use clickhouse_store::{ClickHouseStore, Client, ClientSettings, Insert, KnownStreams, Run};
+use clickhouse_store::{ClickHouseStore, Client, ClientSettings, Insert, Run};
 use executor::{CutShort, HistogramRequest, QueryGuard, SearchRequest, histogram, search};
 use model::{CollectorId, Filter, Record, RecordPosition, Signal, TimeRange, TimeStep, Value};
 use proptest::collection::vec;
@@ -72,11 +74,10 @@ impl Shards {
         let (resolved, _) = new_logs(self.position, &records, None).resolve(Signal::Logs);
         let name = tenant.parse().unwrap();
         let retention = rules.for_name(None);
-        let known = &mut KnownStreams::default();
         // The records of every other request take the way of a move.
         match self.position % 2 {
-            0 => insert.add_stored(&name, &records, &retention, known),
-            _ => insert.add(&name, resolved, &retention, known),
+            0 => insert.add_stored(&name, &records, &retention),
+            _ => insert.add(&name, resolved, &retention),
         }
         // The first attempt belongs to the run of the previous commit, as after a lost response.
         self.runtime.block_on(async {
@@ -215,12 +216,7 @@ fn each_insert_of_a_move_keeps_the_spans_of_failed_traces() {
     shards.runtime.block_on(async {
         for sequence in 0..2 {
             span.position.sequence = sequence;
-            insert.add_stored(
-                &tenant,
-                std::slice::from_ref(&span),
-                &rules.for_name(None),
-                &mut KnownStreams::default(),
-            );
+            insert.add_stored(&tenant, std::slice::from_ref(&span), &rules.for_name(None));
             insert.send(&shards.client, Run(1)).await.unwrap();
             insert.clear_rows();
         }

@@ -23,7 +23,7 @@ fn check_refused(plan: &ProcessPlan, want: &str) {
 }
 
 /// Adds keys to `collector.clickhouse`.
-fn with_keys(plan: ProcessPlan, more: &str) -> ProcessPlan {
+pub(super) fn with_keys(plan: ProcessPlan, more: &str) -> ProcessPlan {
     ProcessPlan { collector_yaml: plan.collector_yaml.replace(" }", &format!(", {more} }}")), ..plan }
 }
 
@@ -219,6 +219,7 @@ fn the_tables_and_the_position_file_of_version_1_are_read() {
             "{query}"
         );
     }
+    assert_eq!(node.sql("SELECT version, revision FROM outrigger.schema_version").unwrap(), "1\t1");
     eventually("the view is shown", || read("/api/v1/views").contains("/ui/logs?q=declined"));
     stopped_cleanly(process);
 

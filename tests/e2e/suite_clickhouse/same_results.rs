@@ -13,7 +13,7 @@ use testkit::outrigger_process::ProcessPlan;
 use tests::environment::{is_soak, rounds};
 
 /// Each with its query, if it takes one.
-const REQUESTS: [(&str, &str); 35] = [
+const REQUESTS: [(&str, &str); 38] = [
     ("/api/v1/logs/search?limit=300&q=", "level:error"),
     ("/api/v1/logs/search?limit=300&q=", "card NOT service=gateway"),
     ("/api/v1/logs/histogram?interval=1m&q=", "*"),
@@ -42,6 +42,9 @@ const REQUESTS: [(&str, &str); 35] = [
     ("/api/v1/services?q=", "NOT deployment.environment.name:* NOT deployment.environment:*"),
     ("/api/v1/services?", ""),
     ("/api/v1/services/graph?", ""),
+    ("/api/v1/spans/durations?interval=5m&q=", "*"),
+    ("/api/v1/spans/query?q=", "* | stats min(time), max(time), avg(duration), count_distinct(trace_id) by service"),
+    ("/tempo/api/metrics/query_range?step=5m&q=", "{ kind = server } | rate() by (status, resource.service.name)"),
     ("/api/v1/exceptions?", ""),
     ("/api/v1/statements?", ""),
     ("/api/v1/environments?", ""),
@@ -66,7 +69,7 @@ const OF_THE_STORE: [&str; 11] = [
     "observed_time",
 ];
 
-fn comparable(mut value: Value) -> Value {
+pub(super) fn comparable(mut value: Value) -> Value {
     match &mut value {
         Value::Object(fields) => {
             fields.retain(|key, _| !OF_THE_STORE.contains(&key.as_str()));
@@ -92,7 +95,7 @@ fn comparable(mut value: Value) -> Value {
 }
 
 /// The first place where two responses differ.
-fn difference(value: &Value, other: &Value, path: &str) -> Option<String> {
+pub(super) fn difference(value: &Value, other: &Value, path: &str) -> Option<String> {
     let within = match (value, other) {
         (Value::Object(object), Value::Object(_)) => {
             object.iter().find_map(|(key, own_value)| difference(own_value, &other[key], &format!("{path}.{key}")))
