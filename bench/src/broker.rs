@@ -10,6 +10,7 @@
 //!
 //! Start at [`run`].
 
+mod baseline;
 mod bridge;
 #[cfg(feature = "kafka")]
 mod kafka;
@@ -18,11 +19,13 @@ mod rabbitmq;
 use crate::process::{process_cpu, process_memory_kib, with_cpu_ms};
 use crate::report::{Report, scratch_dir};
 use crate::stats::{median, millis, p50};
+use baseline::Builds;
 use bridge::Bridge;
 use std::io;
 use std::path::Path;
 use std::thread;
 use std::time::{Duration, Instant};
+use testkit::kafka::{Kafka, KafkaPlan};
 use testkit::rabbitmq::RabbitMq;
 
 /// The brokers, each of which can be measured alone.
@@ -35,6 +38,9 @@ const WARM_UP_ROUNDS: usize = 2;
 const CLIENTS: usize = 2;
 /// Messages that a publisher sends before it waits for their confirms. Also what the consumers hold together.
 const BATCH: usize = 1_000;
+/// Messages of one round, which then takes a few seconds.
+const RABBITMQ_MESSAGES: usize = 30_000;
+const KAFKA_MESSAGES: usize = 200_000;
 const PAYLOAD_BYTES: usize = 1024;
 const SINGLE_PUBLISHES: usize = 200;
 const BACKLOGS: [usize; 2] = [1_000, 1_000_000];
@@ -71,20 +77,47 @@ pub fn run(only: Option<&str>) -> io::Result<()> {
     report.end(&Vec::from_iter(stats.iter().map(|(name, value)| (name.as_str(), value.clone()))), 0)
 }
 
+/// Compares this build with the binary `earlier`, on both brokers or one of [`BROKERS`].
+pub fn run_with_baseline(only: Option<&str>, earlier: &Path) -> io::Result<()> {
+    let dir = scratch_dir()?;
+    let mut report = Report::begin("broker", dir.path());
+    for name in BROKERS.into_iter().filter(|name| only.is_none_or(|only| only == *name)) {
+        let dir = dir.path().join(name);
+        std::fs::create_dir_all(&dir)?;
+        report.line(&format!("\n{name}"));
+        if name == "kafka" {
+            let broker = Kafka::start(&dir, &KafkaPlan { is_full_speed: true, ..KafkaPlan::default() })?;
+            let builds = start_builds(earlier, &dir, &format!("kafka://{}", broker.servers()))?;
+            builds.compare_consumption(KAFKA_MESSAGES, &mut report)?;
+            builds.compare_idle(&mut report)?;
+        } else {
+            let broker = RabbitMq::start(&dir)?;
+            start_builds(earlier, &dir, &broker.url())?.compare_consumption(RABBITMQ_MESSAGES, &mut report)?;
+        }
+    }
+    Ok(())
+}
+
+fn start_builds(earlier: &Path, dir: &Path, url: &str) -> io::Result<Builds> {
+    Ok(Builds {
+        earlier: Bridge::start_baseline(earlier, &dir.join("baseline"), url)?,
+        current: Bridge::start(&dir.join("bridge"), url)?,
+    })
+}
+
 type Stats = [(&'static str, f64); 6];
 
 fn on_rabbitmq(dir: &Path, report: &mut Report) -> io::Result<Stats> {
     let broker = RabbitMq::start(dir)?;
     let start_bridge = || Bridge::start(&dir.join("bridge"), &broker.url());
-    compare(&rabbitmq::Direct::connect(&broker.url())?, &start_bridge, 30_000, report)
+    compare(&rabbitmq::Direct::connect(&broker.url())?, &start_bridge, RABBITMQ_MESSAGES, report)
 }
 
 #[cfg(feature = "kafka")]
 fn on_kafka(dir: &Path, report: &mut Report) -> io::Result<Stats> {
-    use testkit::kafka::{Kafka, KafkaPlan};
     let broker = Kafka::start(dir, &KafkaPlan { is_full_speed: true, ..KafkaPlan::default() })?;
     let start_bridge = || Bridge::start(&dir.join("bridge"), &format!("kafka://{}", broker.servers()));
-    compare(&kafka::Direct::connect(&broker.servers())?, &start_bridge, 200_000, report)
+    compare(&kafka::Direct::connect(&broker.servers())?, &start_bridge, KAFKA_MESSAGES, report)
 }
 
 #[cfg(not(feature = "kafka"))]

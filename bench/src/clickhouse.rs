@@ -4,6 +4,7 @@
 //!
 //! Start at [`run`]. `writing.rs` and `reading.rs` have the figures.
 
+mod queries;
 mod reading;
 mod writing;
 
@@ -12,6 +13,7 @@ use crate::process::process_cpu;
 use crate::report::{Report, scratch_dir};
 use clap::{Parser, ValueEnum};
 use std::io;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 use tempfile::TempDir;
@@ -27,8 +29,10 @@ pub enum Statistic {
     Insert,
     /// The time until another collector finds a record.
     Seen,
-    /// What the first page fetches from three shards, and how evenly they share a scan.
+    /// What each page fetches from three shards in Chromium, and how evenly they share a scan.
     Page,
+    /// Processor time of queries, over that of a hand-written SQL statement.
+    Queries,
 }
 
 /// The settings of a run.
@@ -40,6 +44,9 @@ pub struct ClickHouseSettings {
     /// Spans in the hour of `page`, approximately.
     #[arg(long, default_value_t = 5_000_000)]
     pub spans: u64,
+    /// An earlier build of `outrigger` that reads the same data, for the first page and for `queries`.
+    #[arg(long, value_parser = |path: &str| std::path::absolute(path))]
+    pub baseline: Option<PathBuf>,
 }
 
 /// What a run has found so far.
@@ -62,7 +69,8 @@ pub fn run(settings: &ClickHouseSettings) -> io::Result<()> {
             Statistic::Scale => writing::scale(&mut run),
             Statistic::Insert => writing::insert(&mut run),
             Statistic::Seen => reading::seen(&mut run),
-            Statistic::Page => reading::page(&mut run, settings.spans),
+            Statistic::Page => reading::page(&mut run, settings),
+            Statistic::Queries => queries::run(&mut run, settings),
         }?;
     }
     run.report.end(&run.stats, 0)
@@ -95,17 +103,30 @@ impl Servers {
     }
 
     fn collector(&self, number: usize) -> io::Result<OutriggerProcess> {
+        self.collector_from(None, number)
+    }
+
+    /// Starts a collector of this build, or of another binary.
+    fn collector_from(&self, binary: Option<&Path>, number: usize) -> io::Result<OutriggerProcess> {
         let dir = self.dir.path().join(format!("collector-{number}"));
         let nodes = &self.clickhouse.nodes;
         std::fs::create_dir_all(&dir)?;
         let url = nodes[number % nodes.len()].url();
         let collector_yaml = format!("  clickhouse: {{ url: \"{url}\" }}\n  query: {{ timeout: 5m }}\n");
-        start(&ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(&dir) })
+        start(&ProcessPlan { collector_yaml, binary: binary.map(Path::to_owned), ..ProcessPlan::in_dir(&dir) })
     }
 
     /// The processor time of each server so far.
     fn cpu(&self) -> io::Result<Vec<Duration>> {
         self.clickhouse.nodes.iter().filter_map(|node| node.id()).map(process_cpu).collect()
+    }
+
+    /// Runs some work, and returns the seconds of processor time that the servers and a collector used meanwhile.
+    fn cpu_seconds(&self, collector: &OutriggerProcess, work: impl FnOnce() -> io::Result<()>) -> io::Result<f64> {
+        let total = || io::Result::Ok(self.cpu()?.iter().sum::<Duration>() + process_cpu(collector.id())?);
+        let before = total()?;
+        work()?;
+        Ok(total()?.saturating_sub(before).as_secs_f64())
     }
 
     fn number(&self, sql: &str) -> io::Result<f64> {

@@ -145,15 +145,19 @@ pub fn run(settings: &FleetPageSettings) -> io::Result<()> {
 pub(crate) fn send_hour(
     settings: &FleetPageSettings,
     process: &OutriggerProcess,
-) -> io::Result<(String, impl Fn(&Value) -> io::Result<()> + use<>)> {
+) -> io::Result<(TimeRange, impl Fn(&Value) -> io::Result<()> + use<>)> {
     let end = now();
     let hour = TimeRange { start: end.saturating_sub(HOUR), end };
     let traces = FleetTraces::new(settings, hour);
     crate::day::feed(process, &traces)?;
     crate::day::feed(process, &FleetLogs::new(settings.logs, hour))?;
-    Ok((format!("start={}&end={}", format_time(hour.start), format_time(end)), move |graph: &Value| {
-        check_graph(graph, &traces)
-    }))
+    Ok((hour, move |graph: &Value| check_graph(graph, &traces)))
+}
+
+/// What the pages of the web UI show of that hour.
+pub(crate) fn page_subjects(trace_id: String) -> crate::pages::PageSubjects {
+    let [busy, quiet, failing] = [0, FAILING + 1, FAILING].map(service_name);
+    crate::pages::PageSubjects { busy, quiet, failing, request_id: u64::MAX, trace_id }
 }
 
 /// Runs the rounds of one of [`QUERIES`] on each build that has it.

@@ -13,6 +13,7 @@ pub mod lines;
 pub mod logs;
 pub mod metrics;
 pub mod month;
+mod pages;
 pub mod queue;
 pub mod spans;
 pub mod stdout;

@@ -23,6 +23,9 @@ enum Benchmark {
         /// Measure only this broker
         #[arg(value_parser = bench::broker::BROKERS)]
         broker: Option<String>,
+        /// Compare with this earlier build of `outrigger`, instead of with direct clients
+        #[arg(long, value_parser = |path: &str| std::path::absolute(path))]
+        baseline: Option<PathBuf>,
     },
     /// Latency of an acknowledgement that waits for a bucket; needs MinIO
     Bucket {
@@ -80,7 +83,10 @@ enum Benchmark {
 fn main() -> ExitCode {
     let result = match Benchmark::parse() {
         Benchmark::Ack => bench::ack::run(),
-        Benchmark::Broker { broker } => bench::broker::run(broker.as_deref()),
+        Benchmark::Broker { broker, baseline: Some(earlier) } => {
+            bench::broker::run_with_baseline(broker.as_deref(), &earlier)
+        }
+        Benchmark::Broker { broker, baseline: None } => bench::broker::run(broker.as_deref()),
         Benchmark::Bucket { minio } => bench::bucket::run(minio.as_deref()),
         Benchmark::Cache => bench::cache::run(),
         Benchmark::ClickHouse(settings) => bench::clickhouse::run(&settings),

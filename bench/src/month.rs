@@ -8,7 +8,6 @@
 //! Start at [`run`].
 
 mod loading;
-mod pages;
 mod panels;
 mod series;
 mod settings;
@@ -19,13 +18,13 @@ pub use settings::MonthSettings;
 
 use crate::day::{QueryClient, mib, now, same};
 use crate::mixed_fleet::KNOWN_REQUEST_ID;
+use crate::pages::{Browser, Page, PageSubjects, Visit, pages};
 use crate::process::{process_peak_memory_kib, sync_count, with_cpu_ms};
 use crate::report::{Report, scratch_dir};
 use crate::stats::{median, millis};
 use basics::Timestamp;
 use loading::{Collector, LoadStats, UNSEALED_MINUTES, load_peer, remembered};
 use model::{Signal, TimeRange};
-use pages::{Browser, Page, Visit, pages};
 use serde_json::Value;
 use settings::Step;
 use std::path::Path;
@@ -153,7 +152,7 @@ impl MonthRun {
         let hour = self.telemetry.last(60);
         let mut worst: f64 = 0.0;
         self.begin_table(["The last hour, CPU ms", "A tenth", "The whole", "Growth"]);
-        for page in pages(&self.telemetry) {
+        for page in pages(&page_subjects(&self.telemetry)) {
             let mut times_ms = [Vec::new(), Vec::new()];
             for round in (0..self.rounds).rev() {
                 let shift = ROUND_STEP * round;
@@ -174,7 +173,7 @@ impl MonthRun {
         let mut browser = Browser::start()?;
         let range = self.telemetry.last(self.telemetry.minutes());
         self.begin_table(["All days", "CPU s", "Slowest request, s", "Complete"]);
-        for page in pages(&self.telemetry) {
+        for page in pages(&page_subjects(&self.telemetry)) {
             let visit = browser.open(&self.collectors[WHOLE].process, &page, range)?;
             let slowest = visit.requests.iter().map(|request| request.took_ms).max().unwrap_or(0);
             let outcome = if self.check_visit(&page, &visit) { "yes" } else { "**no**" };
@@ -279,4 +278,15 @@ impl MonthRun {
 
 fn query_target(signal: &str, query: &str, range: TimeRange) -> String {
     format!("/api/v1/{signal}/query?q={}&start={}&end={}", percent_encoded(query), range.start, range.end)
+}
+
+fn page_subjects(telemetry: &Telemetry) -> PageSubjects {
+    let fleet = &telemetry.fleet;
+    PageSubjects {
+        busy: fleet.service_name(0).to_string(),
+        quiet: fleet.service_name(fleet.service_count() - 1).to_string(),
+        failing: fleet.service_name(telemetry.traces.failing_service()).to_string(),
+        request_id: KNOWN_REQUEST_ID,
+        trace_id: telemetry.recent_trace_id(),
+    }
 }

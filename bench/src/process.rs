@@ -8,9 +8,8 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-use testkit::DEADLINE;
-use testkit::http_client;
 use testkit::outrigger_process::OutriggerProcess;
+use testkit::{DEADLINE, http_client};
 
 /// Processor time, user and system, that a process has used.
 #[cfg(target_os = "linux")]
@@ -42,6 +41,11 @@ pub fn process_memory_kib(id: u32) -> io::Result<u64> {
 /// The most memory that a process has had in RAM, in KiB.
 pub fn process_peak_memory_kib(id: u32) -> io::Result<u64> {
     number_in(&format!("/proc/{id}/status"), "VmHWM:")
+}
+
+/// The threads of a process.
+pub fn process_thread_count(id: u32) -> io::Result<u64> {
+    number_in(&format!("/proc/{id}/status"), "Threads:")
 }
 
 /// Bytes that a process has got from calls of the kind `read`, from wherever: page cache, disk, `/proc`.

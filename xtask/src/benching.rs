@@ -5,12 +5,19 @@ use crate::profile::Profile;
 use crate::{ready, stage};
 
 /// Benchmarks that run outside programs, each with the suite that installs those programs.
-const PEERS: &[(&str, &str)] =
-    &[("cache", "redis"), ("broker", "brokers"), ("metrics", "prometheus"), ("month", "browser"), ("versus", "sdks")];
+const PEERS: &[(&str, &str)] = &[
+    ("cache", "redis"),
+    ("broker", "brokers"),
+    ("metrics", "prometheus"),
+    ("month", "browser"),
+    ("clickhouse", "clickhouse"),
+    ("clickhouse", "browser"),
+    ("versus", "sdks"),
+];
 
 /// Builds the release binary, then runs one measurement of the crate `bench`.
 pub(crate) fn bench(arguments: &[String]) -> Result<(), Failure> {
-    if let Some((_, suite)) = PEERS.iter().find(|(bench, _)| arguments.first().is_some_and(|name| name == bench)) {
+    for (_, suite) in PEERS.iter().filter(|(bench, _)| arguments.first().is_some_and(|name| name == bench)) {
         ready::require(suite)?;
     }
     let features: &[&str] =

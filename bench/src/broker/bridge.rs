@@ -11,11 +11,12 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use testkit::DEADLINE;
 use testkit::http_client::{HttpConnection, HttpResponse};
 
-const TOPIC: &str = "/api/v1/queue/topics/orders";
+const TOPICS: &str = "/api/v1/queue/topics";
 const SUBSCRIPTION: &str = "/subscriptions/billing";
 
 pub(super) struct Bridge {
     process: HttpSide,
+    topic: &'static str,
     idle: Mutex<Vec<HttpConnection>>,
 }
 
@@ -53,8 +54,18 @@ struct LeasedMessage<'r> {
 impl Bridge {
     /// Starts a queue-bridge on the broker at `url`, and creates the subscription.
     pub(super) fn start(dir: &Path, url: &str) -> io::Result<Bridge> {
-        let process = HttpSide::start(dir, &format!("  backend: {{ url: \"{url}\" }}\n"))?;
-        let bridge = Bridge { process, idle: Mutex::default() };
+        let process = HttpSide::start(dir, &format!("  backend: {{ url: \"{url}\", installation: bench }}\n"))?;
+        Bridge::subscribe(process, "orders")
+    }
+
+    /// Starts an earlier build, as a second installation with a topic of its own.
+    pub(super) fn start_baseline(binary: &Path, dir: &Path, url: &str) -> io::Result<Bridge> {
+        let process = HttpSide::start_binary(binary, dir, &format!("  backend: {{ url: \"{url}\" }}\n"))?;
+        Bridge::subscribe(process, "baseline")
+    }
+
+    fn subscribe(process: HttpSide, topic: &'static str) -> io::Result<Bridge> {
+        let bridge = Bridge { process, topic, idle: Mutex::default() };
         bridge.request("PUT", SUBSCRIPTION, "{}")?;
         Ok(bridge)
     }
@@ -73,7 +84,8 @@ impl Bridge {
         let idle = self.idle.lock().pop().filter(HttpConnection::is_open);
         let mut connection = idle.map_or_else(|| HttpConnection::connect(self.process.address, DEADLINE), Ok)?;
         let headers = [("content-type", "application/json")];
-        let response = connection.request(method, &format!("{TOPIC}{path}"), &headers, body.as_bytes())?;
+        let response =
+            connection.request(method, &format!("{TOPICS}/{}{path}", self.topic), &headers, body.as_bytes())?;
         self.idle.lock().push(connection);
         if response.status >= 300 {
             return Err(io::Error::other(format!("{method} {path} got {}: {}", response.status, response.text())));
@@ -100,6 +112,11 @@ impl Bridge {
         let response = self.request("POST", &format!("{SUBSCRIPTION}/settle"), &format!("[{settlements}]"))?;
         let Results::<SettleResult<'_>> { results } = serde_json::from_slice(&response.body)?;
         check_settled(&results)
+    }
+
+    /// Pulls from another subscription, which has no messages. Each has a topic of its own.
+    pub(super) fn pull_empty(&self, number: usize) -> io::Result<()> {
+        self.request("POST", &format!("-{number}{SUBSCRIPTION}/pull"), "{}").map(drop)
     }
 
     /// Lets one pull take several messages of a key.

@@ -32,6 +32,11 @@ impl Drop for HttpSide {
 impl HttpSide {
     /// Starts one with its files in `dir`. `more` are lines below `queue:`, indented by two.
     pub(crate) fn start(dir: &Path, more: &str) -> io::Result<HttpSide> {
+        HttpSide::start_binary(&binary_path(), dir, more)
+    }
+
+    /// Like [`HttpSide::start`], with another build.
+    pub(crate) fn start_binary(binary: &Path, dir: &Path, more: &str) -> io::Result<HttpSide> {
         fs::create_dir_all(dir)?;
         let address = reserve_address()?;
         let config = dir.join("outrigger.yaml");
@@ -39,7 +44,7 @@ impl HttpSide {
         let text = format!("data_dir: {}\nqueue:\n  http: {{ listen: \"{address}\" }}\n{more}", data.display());
         fs::write(&config, text)?;
         let log = File::create(dir.join("log"))?;
-        let mut command = Command::new(binary_path());
+        let mut command = Command::new(binary);
         command.args(["queue-bridge", "--config"]).arg(&config).stdin(Stdio::null());
         let process = command.stdout(log.try_clone()?).stderr(log).spawn()?;
         let side = HttpSide { process, address };

@@ -2,8 +2,6 @@
 //!
 //! Start at [`pages`] and [`Browser::open`].
 
-use super::telemetry::Telemetry;
-use crate::mixed_fleet::KNOWN_REQUEST_ID;
 use crate::process::with_cpu_ms;
 use model::TimeRange;
 use serde::Deserialize;
@@ -14,38 +12,44 @@ use testkit::http_client::percent_encoded;
 use testkit::outrigger_process::OutriggerProcess;
 
 /// A view of the web UI.
-pub(super) struct Page {
-    pub(super) name: &'static str,
+pub(crate) struct Page {
+    pub(crate) name: &'static str,
     /// Part of a request that it makes only if it has started properly.
-    pub(super) endpoint: &'static str,
+    pub(crate) endpoint: &'static str,
     /// Its path and parameters, without the range.
     target: String,
 }
 
+/// The services and ids that the pages show.
+pub(crate) struct PageSubjects {
+    pub(crate) busy: String,
+    pub(crate) quiet: String,
+    pub(crate) failing: String,
+    pub(crate) request_id: u64,
+    pub(crate) trace_id: String,
+}
+
 /// The running browser. Dropping it closes its input, which ends it.
-pub(super) struct Browser(Child);
+pub(crate) struct Browser(Child);
 
 /// What opening a page took.
-pub(super) struct Visit {
-    pub(super) cpu_ms: f64,
-    pub(super) requests: Vec<PageRequest>,
+pub(crate) struct Visit {
+    pub(crate) cpu_ms: f64,
+    pub(crate) requests: Vec<PageRequest>,
 }
 
 #[derive(Deserialize)]
-pub(super) struct PageRequest {
-    pub(super) target: String,
-    pub(super) body: Option<String>,
-    pub(super) took_ms: u64,
+pub(crate) struct PageRequest {
+    pub(crate) target: String,
+    pub(crate) body: Option<String>,
+    pub(crate) took_ms: u64,
     /// Why the response was not a complete result.
-    pub(super) problem: Option<String>,
+    pub(crate) problem: Option<String>,
 }
 
 /// Every page that reads the stores, some with several queries.
-pub(super) fn pages(telemetry: &Telemetry) -> Vec<Page> {
-    let fleet = &telemetry.fleet;
-    let busy = fleet.service_name(0);
-    let quiet = fleet.service_name(fleet.service_count() - 1);
-    let failing = fleet.service_name(telemetry.traces.failing_service());
+pub(crate) fn pages(subjects: &PageSubjects) -> Vec<Page> {
+    let PageSubjects { busy, quiet, failing, request_id, trace_id } = subjects;
     let rate = percent_encoded("sum by (job) (rate(http_requests_total[1h]))");
     let pages = [
         ("Services", "/services", "services?".to_owned()),
@@ -53,30 +57,30 @@ pub(super) fn pages(telemetry: &Telemetry) -> Vec<Page> {
         ("Incident", "/diff/side", format!("incident/{failing}?")),
         ("Logs", "/logs/", "logs?".to_owned()),
         ("Logs, errors of a quiet service", "/logs/", format!("logs?q=service:{quiet}+level:error")),
-        ("Logs, one request id", "/logs/", format!("logs?q={KNOWN_REQUEST_ID:016x}")),
+        ("Logs, one request id", "/logs/", format!("logs?q={request_id:016x}")),
         ("Traces", "/traces/search", "traces?".to_owned()),
         ("Traces, slowest of a quiet service", "/traces/search", format!("traces?q=service:{quiet}&order=slowest")),
-        ("Trace", "/traces/", format!("trace/{}?", telemetry.recent_trace_id())),
+        ("Trace", "/traces/", format!("trace/{trace_id}?")),
         ("Comparison of spans", "/spans/compare", "compare-traces?selected=status:error".to_owned()),
         ("Comparison of logs", "/logs/compare", "compare-logs?selected=level:error".to_owned()),
         ("Exceptions", "/exceptions", "exceptions?".to_owned()),
         ("Statements", "/statements", "statements?".to_owned()),
         ("Metrics", "/label/__name__", "metrics?".to_owned()),
         ("Metrics, one query", "/query_range", format!("metrics?q={rate}")),
-        ("Alerts", "/rules", "alerts?".to_owned()),
+        ("Alerts", "/alerting", "alerts?".to_owned()),
         ("Ingestion", "/ingest", "ingest?".to_owned()),
     ];
     pages.into_iter().map(|(name, endpoint, target)| Page { name, endpoint, target }).collect()
 }
 
 impl Browser {
-    pub(super) fn start() -> io::Result<Browser> {
-        let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("month/open-pages.mjs");
+    pub(crate) fn start() -> io::Result<Browser> {
+        let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("browser/open-pages.mjs");
         Command::new("node").arg(script).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().map(Browser)
     }
 
     /// Opens a page, and waits until it has made all of its requests.
-    pub(super) fn open(&mut self, collector: &OutriggerProcess, page: &Page, range: TimeRange) -> io::Result<Visit> {
+    pub(crate) fn open(&mut self, collector: &OutriggerProcess, page: &Page, range: TimeRange) -> io::Result<Visit> {
         let url = format!("http://{}/ui/{}&start={}&end={}", collector.web, page.target, range.start, range.end);
         let mut line = String::new();
         let (length, cpu_ms) = with_cpu_ms(collector.id(), || {

@@ -1,4 +1,4 @@
-// Opens pages of the web UI in Chromium, for `bench month`.
+// Opens pages of the web UI in Chromium, for `bench month` and `bench clickhouse`.
 //
 // Each line of the input is a URL. Each line of the output lists the API requests that the page made, as JSON.
 import { existsSync } from 'node:fs';

@@ -1,0 +1,104 @@
+//! The processor time of queries on both sides, beside that of one hand-written SQL statement for the same result.
+
+use super::{ClickHouseSettings, Run, Servers};
+use crate::bucket::wait_count;
+use crate::day::{QueryClient, now};
+use crate::stats::median;
+use serde_json::{Value, json};
+use std::io;
+use testkit::DEADLINE;
+use testkit::http_client::{HttpConnection, percent_encoded};
+use testkit::outrigger_process::OutriggerProcess;
+use xxhash_rust::xxh3::xxh3_64;
+
+const RECORDS: u64 = 1_000_000;
+const RECORDS_PER_REQUEST: u64 = 5_000;
+const ROUNDS: usize = 3;
+const RATIO_GOAL: f64 = 2.0;
+/// The name of a figure, a query, and SQL for the view `otel_logs`. The first number of both results must agree.
+const QUERIES: [[&str; 4]; 6] = [
+    ["regex_ratio", r"/took \d+ms/ | stats count()", "count()", r"AND match(Body, 'took \\d+ms')"],
+    ["json_filter_ratio", "body.status=418 | stats count()", "count()", "AND JSONExtractInt(Body, 'status') = 418"],
+    [
+        "json_top_ratio",
+        "* | top 9 by body.status",
+        "JSONExtractInt(Body, 'status') AS status, count()",
+        "GROUP BY status ORDER BY 2 DESC",
+    ],
+    ["json_average_ratio", "* | stats avg(body.http.took)", "avg(JSONExtractFloat(Body, 'http', 'took'))", ""],
+    ["attribute_sum_ratio", "* | stats sum(bytes)", "sum(toInt64OrNull(LogAttributes['bytes']))", ""],
+    ["attribute_p95_ratio", "* | stats p95(bytes)", "quantileExact(0.95)(toInt64OrNull(LogAttributes['bytes']))", ""],
+];
+
+pub(super) fn run(run: &mut Run, settings: &ClickHouseSettings) -> io::Result<()> {
+    let servers = Servers::start(1)?;
+    let collector = servers.collector(0)?;
+    send_records(&collector)?;
+    wait_count(&collector, RECORDS)?;
+    servers.settle()?;
+    let mut sql_seconds = Vec::new();
+    for [name, query, selected, clauses] in QUERIES {
+        let sql = format!("SELECT {selected} FROM outrigger.otel_logs WHERE Tenant = 'default' {clauses}");
+        let node = &servers.clickhouse.nodes[0];
+        let wanted = node.sql(&sql)?.split_whitespace().next().and_then(|text| text.parse::<f64>().ok());
+        let found = ask(&collector, query)?["rows"][0][0].as_f64();
+        if !found.zip(wanted).is_some_and(|(found, wanted)| (found / wanted - 1.0).abs() < 0.01) {
+            return Err(io::Error::other(format!("{query} gives {found:?}, but its SQL {wanted:?}")));
+        }
+        let mut ours = Vec::new();
+        let mut theirs = Vec::new();
+        for _ in 0..ROUNDS {
+            ours.push(servers.cpu_seconds(&collector, || ask(&collector, query).map(drop))?);
+            theirs.push(servers.cpu_seconds(&collector, || node.sql(&sql).map(drop))?);
+        }
+        run.report.line(&format!("{query}: {:.2} s, its SQL {:.2} s", median(&ours), median(&theirs)));
+        run.put(name, median(&ours) / median(&theirs), RATIO_GOAL);
+        sql_seconds.push(median(&theirs));
+    }
+    if let Some(binary) = &settings.baseline {
+        collector.terminate(crate::day::TIMEOUT).map_err(io::Error::other)?;
+        let earlier = servers.collector_from(Some(binary), 1)?;
+        for ([name, query, ..], theirs) in QUERIES.into_iter().zip(sql_seconds) {
+            let seconds = servers.cpu_seconds(&earlier, || ask(&earlier, query).map(drop))?;
+            run.report.line(&format!("{name} of the earlier build: {:.1}", seconds / theirs));
+        }
+    }
+    Ok(())
+}
+
+fn ask(collector: &OutriggerProcess, query: &str) -> io::Result<Value> {
+    let target = format!("/api/v1/logs/query?since=1d&q={}", percent_encoded(query));
+    Ok(QueryClient::connect(collector.web)?.ask(query, &target)?.1)
+}
+
+fn send_records(collector: &OutriggerProcess) -> io::Result<()> {
+    // The watcher of incidents does not read this far back.
+    let first = now().0.unsigned_abs() - 6 * 3_600_000_000_000;
+    let mut connection = HttpConnection::connect(collector.otlp_http, DEADLINE)?;
+    for request in 0..RECORDS / RECORDS_PER_REQUEST {
+        let numbers = request * RECORDS_PER_REQUEST..(request + 1) * RECORDS_PER_REQUEST;
+        let records = Vec::from_iter(numbers.map(|number| record(number, first + number * 1_000_000))).join(",");
+        let resource = json!({ "attributes": [{ "key": "service.name", "value": { "stringValue": format!("s{}", request % 20) } }] });
+        let body =
+            format!(r#"{{"resourceLogs":[{{"resource":{resource},"scopeLogs":[{{"logRecords":[{records}]}}]}}]}}"#);
+        let response =
+            connection.request("POST", "/v1/logs", &[("content-type", "application/json")], body.as_bytes())?;
+        if response.status != 200 {
+            return Err(io::Error::other(format!("records were refused: {}", response.text())));
+        }
+    }
+    Ok(())
+}
+
+fn record(number: u64, time: u64) -> String {
+    let random = xxh3_64(&number.to_le_bytes());
+    let status = [200, 200, 200, 200, 404, 418, 503][(random % 7) as usize];
+    let message =
+        if number.is_multiple_of(10) { format!("query took {}ms", random % 900) } else { "request served".to_owned() };
+    let took = (random % 99_991) as f64 / 100.0;
+    let line = format!(
+        r#"{{"level":"info","logger":"com.shop.web.AccessLog","msg":"{message}","request_id":"{random:x}","status":{status},"http":{{"method":"GET","path":"/orders/{number}","took":{took}}}}}"#
+    );
+    let attributes = format!(r#"[{{"key":"bytes","value":{{"intValue":"{}"}}}}]"#, random % 50_021);
+    format!(r#"{{"timeUnixNano":"{time}","body":{{"stringValue":{line:?}}},"attributes":{attributes}}}"#)
+}
