@@ -526,10 +526,24 @@ impl Querier for StoreQuerier<'_> {
     }
 
     fn ask(&self, query: &Query, time_ms: i64) -> Result<QueryOutput, PromqlError> {
+        self.evaluate(&self.history.snapshot(self.tenant), query, time_ms)
+    }
+
+    fn ask_reachable(&self, query: &Query, time_ms: i64) -> Option<QueryOutput> {
+        self.evaluate(&self.history.snapshot(self.tenant).past_damage(), query, time_ms).ok()
+    }
+}
+
+impl StoreQuerier<'_> {
+    fn evaluate(
+        &self,
+        stored: &metric_store::SeriesSnapshot,
+        query: &Query,
+        time_ms: i64,
+    ) -> Result<QueryOutput, PromqlError> {
         let limits = (self.guard)(RULE_TIMEOUT).for_series();
         let settings = Settings::default();
-        let stored = self.history.snapshot(self.tenant);
-        let source = metric_store::ClassicView::new(&stored);
+        let source = metric_store::ClassicView::new(stored);
         Engine { source: &source, watch: &limits, workers: &limits, settings: &settings }.instant(query, time_ms)
     }
 }

@@ -169,10 +169,22 @@ impl Group {
             if state.error.is_none() && state.is_resting(querier) {
                 continue;
             }
+            let mut holds_alerts = self.holds_alerts;
             let points = match &state.rule.query {
                 _ if self.is_removed => Ok(Vec::new()),
                 Ok(RuleQuery::Metrics(query)) => {
-                    querier.ask(query, query_ms).map_err(RuleError::from).and_then(points_of)
+                    let mut output = querier.ask(query, query_ms);
+                    // While a shard is down, alerts may begin but not end. A recording rule would store wrong values.
+                    if output.is_err()
+                        && self.missing.is_some()
+                        && matches!(state.rule.kind, RuleKind::Alert(_))
+                        && query.tolerates_missing_series()
+                        && let Some(partial) = querier.ask_reachable(query, query_ms)
+                    {
+                        output = Ok(partial);
+                        holds_alerts = true;
+                    }
+                    output.map_err(RuleError::from).and_then(points_of)
                 }
                 Ok(RuleQuery::Logs(metric)) => state.log_points(&metric.clone(), query_ms, querier),
                 Ok(RuleQuery::Records(search)) => state.search(&search.clone(), self.interval, query_ms, querier),
@@ -184,7 +196,7 @@ impl Group {
                 if !self.is_removed {
                     state.resume(now_ms, self.interval);
                 }
-                if self.holds_alerts {
+                if holds_alerts {
                     state.history.extend_grace(now_ms + 1);
                 }
                 state.take(points, now_ms, &mut expander)

@@ -2,6 +2,7 @@
 //!
 //! Rules go on with the data that is there, so new alerts fire. No alert ends, because its series may only be out of sight. A
 //! collector may be gone for good, so each absence holds alerts for a limited time. Every rule reports the absence as its error.
+//! Samples that the database cannot return hold the alerts of their rule without a limit.
 
 use crate::group::Group;
 use crate::limits::MISSING_HOLD_MAX;

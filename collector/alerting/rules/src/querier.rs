@@ -12,6 +12,11 @@ pub trait Querier {
     /// The value of a query at a time in milliseconds.
     fn ask(&self, query: &Query, time_ms: i64) -> Result<QueryOutput, PromqlError>;
 
+    /// Like [`Querier::ask`], over the samples that can be reached; `None` if that fails too.
+    fn ask_reachable(&self, _query: &Query, _time_ms: i64) -> Option<QueryOutput> {
+        None
+    }
+
     /// A clock that never goes back, for the time limit of templates.
     fn monotonic(&self) -> Duration;
 

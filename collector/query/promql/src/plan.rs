@@ -4,6 +4,7 @@
 
 mod fixed;
 pub(crate) mod function;
+mod partial;
 
 use function::Function;
 use model::LabelMatcher;

@@ -97,6 +97,11 @@ impl Query {
         is_in(&self.plan)
     }
 
+    /// Whether missing series can only remove series from its result. An alert that it raises on partial data is then true.
+    pub fn tolerates_missing_series(&self) -> bool {
+        self.plan.tolerates_missing_series()
+    }
+
     pub(crate) fn plan(&self) -> &Node {
         &self.plan
     }

@@ -27,3 +27,22 @@ fn only_a_selector_is_one() {
     // What Grafana asks for.
     assert!(matchers("http_requests_total").is_ok());
 }
+
+#[test]
+fn a_query_tolerates_missing_series_unless_they_could_make_it_true() {
+    for text in ["up == 0", "used / size > 0.9", "sum by (job) (rate(a[5m])) > 3", "count(up == 0) >= 2 or b < 1"] {
+        assert!(Query::parse(text).unwrap().tolerates_missing_series(), "{text}");
+    }
+    for text in [
+        "absent(up)",
+        "count(up) < 3",
+        "a unless b",
+        "(sum(a) or vector(0)) == 0",
+        "sum(a) / sum(b) > 0.1",
+        "a > sum(b)",
+        "min(a) > 1",
+        "histogram_quantile(0.9, rate(a_bucket[5m])) > 1",
+    ] {
+        assert!(!Query::parse(text).unwrap().tolerates_missing_series(), "{text}");
+    }
+}
