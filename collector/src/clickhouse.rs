@@ -11,7 +11,7 @@ use basics::{Disk, ErrorClass, GIB, MemoryBudget, Timestamp, error_chain};
 use clickhouse_store::{ClickHouseStore, Client, Documents, Heartbeat};
 use clickhouse_writer::{
     Descriptions, MetricSources, MoveProgress, Mover, Presence, SampleWriter, Writer, WriterError, WriterResources,
-    apply_series_deletes, has_written, is_moving, start_call_pairing,
+    apply_series_deletes, build_rollups, has_written, is_moving, start_call_pairing,
 };
 use metric_store::{MetricStore, MetricStoreSettings};
 use model::CollectorId;
@@ -34,6 +34,7 @@ pub(crate) struct InClickHouse {
     writers: Option<(Vec<Writer>, SampleWriter)>,
     descriptions: Descriptions,
     sources: MetricSources,
+    rollup_threshold: u64,
     tasks: Tasks,
     shutdown: Shutdown,
 }
@@ -94,6 +95,7 @@ impl InClickHouse {
             ingest: components.logs.ingest.clone(),
             writers: writers.iter().map(Writer::stats).chain([samples.stats()]).collect(),
             known: Arc::default(),
+            rollup_failures: Arc::default(),
             missing: components.missing.clone(),
             client,
             store,
@@ -114,7 +116,15 @@ impl InClickHouse {
         let writers = Some((writers, samples));
         let tasks = Tasks::new();
         let shutdown = Shutdown::new();
-        Ok(Some(InClickHouse { presence, writers, descriptions, sources, tasks, shutdown }))
+        Ok(Some(InClickHouse {
+            presence,
+            writers,
+            descriptions,
+            sources,
+            rollup_threshold: config.rollup_threshold,
+            tasks,
+            shutdown,
+        }))
     }
 
     /// What the other collectors call this one.
@@ -143,6 +153,10 @@ impl InClickHouse {
                 () = shutdown.requested() => {}
             }
         });
+        self.tasks.spawn(
+            "clickhouse rollups",
+            build_rollups(self.presence.clone(), self.rollup_threshold, self.shutdown.clone()),
+        );
         start_call_pairing(&self.tasks, &self.presence.store, &self.sources, &self.shutdown);
         self.tasks.spawn("clickhouse presence", self.presence.clone().run(self.shutdown.clone()));
     }

@@ -256,6 +256,11 @@ service::define_metrics! {
             "Requests that were not stored in ClickHouse again, because their sender had sent them to another collector before.",
             &["signal"],
         ),
+        ClickHouseRollupFailures = counter(
+            "outrigger_clickhouse_rollup_failures_total",
+            "Failed attempts to update the rollups in ClickHouse. Results stay correct, but pages get slower.",
+            &[],
+        ),
         MissingCollectors = gauge(
             "outrigger_missing_collectors",
             "Collectors whose newest data is overdue in ClickHouse. Results name them as missing.",
@@ -302,6 +307,7 @@ pub(crate) fn show_clickhouse(registry: &Registry, presence: Presence, clock: Ar
     registry.source(move |samples| {
         let missing = presence.known.lock().iter().filter(|heartbeat| presence.is_overdue(heartbeat)).count();
         set(samples, Metric::MissingCollectors, &[], missing as u64);
+        set(samples, Metric::ClickHouseRollupFailures, &[], presence.rollup_failures.load(Ordering::Relaxed));
         for writer in &presence.writers {
             let signal = [writer.signal.name()];
             set(samples, Metric::ClickHouseRecords, &signal, writer.records.load(Ordering::Relaxed));

@@ -209,7 +209,11 @@ impl EntryFollower {
                 if is_first_failure && let Err(error) = outcome {
                     let document = local.name();
                     let error = error_chain(&error);
-                    tracing::warn!(document, error, "cannot read a shared document; its last copy stays in effect");
+                    tracing::warn!(
+                        document,
+                        error,
+                        "cannot read or join a shared document; its last copy stays in effect"
+                    );
                 }
             }
             // No other process changes the documents in a bucket.

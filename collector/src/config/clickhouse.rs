@@ -31,6 +31,10 @@ pub struct ClickHouseConfig {
     #[serde(default = "default_query_memory")]
     #[schemars(extend("x-least" = "64MiB"))]
     pub query_memory: ConfigSize,
+    /// A tenant's rollups are updated once queries would have to read this many of a day's log records or spans. A higher value saves
+    /// statements, and makes pages slower.
+    #[serde(default = "default_rollup_threshold")]
+    pub rollup_threshold: u64,
 }
 
 /// Lets an environment variable decide whether ClickHouse is used.
@@ -50,9 +54,13 @@ fn default_query_memory() -> ConfigSize {
     ConfigSize(2 * GIB)
 }
 
+fn default_rollup_threshold() -> u64 {
+    20_000
+}
+
 impl ClickHouseConfig {
     pub(crate) fn settings(&self) -> ClientSettings {
-        let ClickHouseConfig { url, database, user, password_file, ca_file, query_memory } = self.clone();
+        let ClickHouseConfig { url, database, user, password_file, ca_file, query_memory, .. } = self.clone();
         ClientSettings { url, database, user, password_file, ca_file, query_memory_bytes: query_memory.0 }
     }
 

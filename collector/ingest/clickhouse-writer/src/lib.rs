@@ -7,7 +7,8 @@
 //!
 //! Not done here: the tables and their SQL (`clickhouse-store`).
 //!
-//! Start at [`Writer::run`] and [`SampleWriter::run`], then [`Presence::run`]. [`Mover`] moves the parts that a collector stored before.
+//! Start at [`Writer::run`] and [`SampleWriter::run`], then [`Presence::run`]. [`Mover`] moves the parts that a collector stored before,
+//! and [`build_rollups`] keeps the rollups up to date.
 
 mod attempts;
 mod call_pairing;
@@ -17,6 +18,7 @@ mod limits;
 mod mover;
 mod position_file;
 mod presence;
+mod rollups;
 mod sample_writer;
 mod series_deletes;
 mod writer;
@@ -28,6 +30,7 @@ pub use error::WriterError;
 pub use mover::{MoveProgress, Mover, is_moving};
 pub use position_file::has_written;
 pub use presence::Presence;
+pub use rollups::build_rollups;
 pub use sample_writer::{MetricSources, SampleWriter};
 pub use series_deletes::apply_series_deletes;
 pub use writer::{Writer, WriterResources};

@@ -41,3 +41,7 @@ pub(crate) const PAIRING_INTERVAL: Duration = Duration::from_secs(2);
 pub(crate) const PAIRING_TIMEOUT: Duration = Duration::from_secs(8);
 /// The lookups of this many tenants run at the same time.
 pub(crate) const PAIRING_TASKS: u32 = 4;
+/// How often the rollups are updated, unless they have a backlog. Queries read the records of up to this much more time.
+pub(crate) const ROLLUP_INTERVAL: Duration = Duration::from_secs(30);
+/// ClickHouse ends a read for such an update after this time.
+pub(crate) const ROLLUP_READ_TIMEOUT: Duration = Duration::from_secs(300);

@@ -10,6 +10,7 @@ use parking_lot::Mutex;
 use pipeline::Ingest;
 use service::Shutdown;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -32,6 +33,8 @@ pub struct Presence {
     pub missing: Arc<MissingData>,
     /// The heartbeats that were last read, with that of this collector.
     pub known: Arc<Mutex<Vec<Heartbeat>>>,
+    /// Its attempts to update rollups that have failed.
+    pub rollup_failures: Arc<AtomicU64>,
 }
 
 impl Presence {

@@ -176,6 +176,7 @@ fn summary_request() -> SummaryRequest {
         fields: attributes.chain([Field::Service, Field::Record(RecordField::Status)]).collect(),
         measures: [Aggregation::DurationBuckets, Aggregation::Sum].map(Measure::for_duration).into(),
         wants_slowest: true,
+        ignores_literals: true,
         ..SummaryRequest::default()
     }
 }

@@ -30,14 +30,15 @@ use std::time::Duration;
 
 /// Without the first two, ClickHouse acknowledges an insert before the shards have it. Late records may be of many days.
 const WRITE_SETTINGS: &str = "distributed_foreground_insert=1&async_insert=0&skip_unavailable_shards=0\
-    &max_partitions_per_insert_block=0&wait_end_of_query=1";
+    &max_partitions_per_insert_block=0&wait_end_of_query=1&materialized_views_ignore_errors=0";
 /// ClickHouse must not drop an insert because it equals an earlier one. Runs and commits decide which rows count.
 const NO_DEDUPLICATION: &str = "insert_deduplicate=0&deduplicate_insert=disable";
-/// On shared storage, a replica that lags would have a commit without its records. By default, numbers are read one bit off.
+/// By default, numbers are read one bit off.
 const READ_SETTINGS: &str = "readonly=2&cancel_http_readonly_queries_on_client_close=1&default_format=RowBinary\
-    &select_sequential_consistency=1&precise_float_parsing=1";
+    &precise_float_parsing=1";
 /// By default, a busy shard counts as down after a second.
 const SHARD_CONNECT_MS: u64 = 3_000;
+const ROLLUP_REVISION: u64 = 2;
 /// Separates the fields of a form. No field has a line that begins with two hyphens.
 const BOUNDARY: &str = "outrigger-field";
 
@@ -68,6 +69,8 @@ pub struct Client {
     pub(crate) cluster: Arc<OnceLock<String>>,
     /// The replicas of each shard that must confirm an insert; 0 leaves that to the server.
     pub(crate) quorum: Arc<AtomicU64>,
+    /// The revision of the tables; 0 until it is known.
+    pub(crate) revision: Arc<AtomicU64>,
     pub(crate) has_tried_migrations: Arc<AtomicBool>,
     refused_settings: Arc<RefusedSettings>,
     /// Inserts are split into requests of this size, after a proxy has refused a larger one.
@@ -109,6 +112,7 @@ impl Client {
             settings: Arc::new(settings),
             cluster: Arc::default(),
             quorum: Arc::default(),
+            revision: Arc::default(),
             has_tried_migrations: Arc::default(),
             refused_settings: Arc::default(),
             request_bytes_max: Arc::new(usize::MAX.into()),
@@ -121,6 +125,11 @@ impl Client {
 
     pub(crate) fn query_memory_bytes(&self) -> u64 {
         self.settings.query_memory_bytes
+    }
+
+    /// Whether the tables are known to have the revision that added rollups.
+    pub fn has_rollups(&self) -> bool {
+        self.revision.load(Ordering::Relaxed) >= ROLLUP_REVISION
     }
 
     /// The full name of a table.
@@ -155,10 +164,7 @@ impl Client {
         sql: &str,
         rows: Option<Bytes>,
     ) -> Result<(), ClickHouseError> {
-        let quorum = match self.quorum.load(Ordering::Relaxed) {
-            0 => String::new(),
-            replicas => format!("&insert_quorum={replicas}"),
-        };
+        let quorum = self.quorum_setting();
         let query = format!("{WRITE_SETTINGS}{quorum}&{settings}&query={}", utf8_percent_encode(sql, NON_ALPHANUMERIC));
         let header = rows.is_some().then(|| (CONTENT_ENCODING, "zstd".to_owned()));
         let header = header.unwrap_or_else(|| (http::header::CONTENT_LENGTH, "0".to_owned()));
@@ -169,12 +175,40 @@ impl Client {
         tokio::time::timeout(WRITE_TIMEOUT, run).await.map_err(|error| self.unreachable(error))?
     }
 
+    /// Runs a long change, such as an `INSERT … SELECT`, with the limits of a read. After an error, any of its rows may be stored or arrive later.
+    pub(crate) async fn execute_long(&self, statement: &Statement, within: Duration) -> Result<(), ClickHouseError> {
+        let settings = format!(
+            "{WRITE_SETTINGS}{}&{NO_DEDUPLICATION}&parallel_distributed_insert_select=0",
+            self.quorum_setting()
+        );
+        let run = self.run(statement, &settings, within, LOOKUP_BYTES_MAX);
+        tokio::time::timeout(within, run).await.map_err(|error| self.unreachable(error))?.map(drop)
+    }
+
+    fn quorum_setting(&self) -> String {
+        match self.quorum.load(Ordering::Relaxed) {
+            0 => String::new(),
+            replicas => format!("&insert_quorum={replicas}"),
+        }
+    }
+
     /// Runs a read, and returns its rows up to about `bytes_max`. ClickHouse ends it soon after `within`; the caller keeps its own
     /// deadline.
     pub(crate) async fn select(
         &self,
         statement: &Statement,
         shards: Shards,
+        within: Duration,
+        bytes_max: u64,
+    ) -> Result<Rows, ClickHouseError> {
+        let settings = format!("{READ_SETTINGS}&skip_unavailable_shards={}", u8::from(shards == Shards::Reachable));
+        self.run(statement, &settings, within, bytes_max).await
+    }
+
+    async fn run(
+        &self,
+        statement: &Statement,
+        settings: &str,
         within: Duration,
         bytes_max: u64,
     ) -> Result<Rows, ClickHouseError> {
@@ -187,6 +221,8 @@ impl Client {
             ("max_bytes_before_external_sort", self.settings.query_memory_bytes / 3),
             ("connect_timeout_with_failover_ms", SHARD_CONNECT_MS),
             ("connect_timeout_with_failover_secure_ms", SHARD_CONNECT_MS),
+            // Otherwise a search for the newest few matches reads far beyond them.
+            ("read_in_order_use_buffering", 0),
         ];
         // The statement and its parameters are sent as a form, because long lists would not fit into a URL.
         let fields = [("query".to_owned(), statement.sql.as_str())].into_iter().chain(statement.parameters.named());
@@ -197,11 +233,13 @@ impl Client {
         form += &format!("--{BOUNDARY}--\r\n");
         let header = (CONTENT_TYPE, format!("multipart/form-data; boundary={BOUNDARY}"));
         let form = Bytes::from(form);
+        // On shared storage, a replica that lags would have a commit without its records. With a quorum of all replicas none lags,
+        // and the setting would only make each read fail while Keeper is down.
+        let may_lag = self.quorum.load(Ordering::Relaxed) == 0;
         // Each further pass has one limit less.
         loop {
             limits.retain(|(name, _)| !self.refused_settings.contains(name));
-            let mut query =
-                format!("{READ_SETTINGS}&skip_unavailable_shards={}", u8::from(shards == Shards::Reachable));
+            let mut query = format!("{settings}&select_sequential_consistency={}", u8::from(may_lag));
             query.extend(limits.iter().map(|(name, value)| format!("&{name}={value}")));
             match self.send(&query, header.clone(), form.clone()).await {
                 Err(ClickHouseError::Constraint(message)) if self.refused_settings.learn(&limits, &message) => {}
@@ -290,7 +328,7 @@ impl Client {
         }
     }
 
-    fn unreachable(&self, source: impl std::error::Error + Send + Sync + 'static) -> ClickHouseError {
+    pub(crate) fn unreachable(&self, source: impl std::error::Error + Send + Sync + 'static) -> ClickHouseError {
         ClickHouseError::Unreachable {
             url: service::secret::shown(&self.settings.url).into_owned(),
             source: Box::new(source),

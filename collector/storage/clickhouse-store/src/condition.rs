@@ -13,7 +13,7 @@
 mod numbers;
 mod verdicts;
 
-pub(crate) use numbers::UNREADABLE_KIND;
+pub(crate) use numbers::{DURATION_NANOS_MAX, UNREADABLE_KIND};
 
 use crate::limits::CONDITION_BYTES_MAX;
 use crate::rows::{Row, build_batches};
@@ -64,6 +64,7 @@ pub(crate) struct Translator<'a> {
     pub(crate) parameters: Parameters,
     is_exact: bool,
     uses_verdicts: bool,
+    uses_index: bool,
     evaluate: RecordPredicate<'a>,
     streams: &'a dyn StreamSource,
     stream_probes: HashMap<StreamAspect, Option<StreamProbes>>,
@@ -125,6 +126,7 @@ impl<'a> Translator<'a> {
             parameters,
             is_exact: true,
             uses_verdicts: true,
+            uses_index: true,
             evaluate,
             streams,
             stream_probes: HashMap::new(),
@@ -145,6 +147,14 @@ impl<'a> Translator<'a> {
             self.parameters = before.clone();
         }
         Condition { sql: bound.unknown(), is_exact: false }
+    }
+
+    /// The condition for the possible matches in a table without the text index.
+    pub(crate) fn translate_without_index(&mut self, filter: &Filter) -> String {
+        self.uses_index = false;
+        let condition = self.translate(filter, Bound::Maybe);
+        self.uses_index = true;
+        condition.sql
     }
 
     /// False if no stream has an attribute with this key.
@@ -312,6 +322,9 @@ impl<'a> Translator<'a> {
 
     /// The records that have the words of a condition anywhere.
     fn has_words(&mut self, filter: &Filter) -> String {
+        if !self.uses_index {
+            return ALL.to_owned();
+        }
         let RequiredWords { words, pieces } = needed_by(filter);
         let whole = (!words.is_empty())
             .then(|| format!("hasAllTokens({SEARCHED}, {})", self.parameters.texts(words.iter().map(String::as_str))));

@@ -13,9 +13,9 @@ use crate::row_binary::{RowReader, RowWriter};
 use crate::statement::{Parameters, Statement};
 use crate::table_insert::compressed;
 use bytes::Bytes;
-use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::sync::Arc;
+use tokio::sync::Mutex;
 use tokio::time::Instant;
 
 /// Asks only the shard that has the documents.
@@ -60,7 +60,9 @@ impl Documents {
     async fn newest(&self, name: &str, since: Option<Instant>) -> Result<u64, ClickHouseError> {
         // All documents share one cached list. A list from before the caller's last read or write is not used: after a
         // lost write it would lack the winner's version, and the caller would try the same number again.
-        if let Some(all) = self.newest.lock().as_ref()
+        // Callers wait for a read that is running, instead of repeating it. In an outage they must not queue up.
+        let mut known = tokio::time::timeout(VERSIONS_AGE_MAX, self.newest.lock()).await.ok();
+        if let Some(all) = known.as_deref().and_then(Option::as_ref)
             && all.read_at.elapsed() < VERSIONS_AGE_MAX
             && Some(all.read_at) > since
         {
@@ -76,7 +78,9 @@ impl Documents {
             self.client.look_up(&statement, Shards::All, |row| Some((row.text()?.to_owned(), row.u64()?))).await?;
         let by_name = HashMap::from_iter(rows);
         let newest = by_name.get(name).copied().unwrap_or(0);
-        *self.newest.lock() = Some(Versions { read_at, by_name });
+        if let Some(known) = &mut known {
+            known.replace(Versions { read_at, by_name });
+        }
         Ok(newest)
     }
 }

@@ -4,14 +4,14 @@
 //! Always true:
 //! - a row is visible only if a commit of its run covers it, so an insert that failed half way, or arrives late, shows nothing;
 //! - a record or a sample comes back exactly as it was stored;
-//! - values reach ClickHouse as bound parameters or as rows, never within SQL, and every read of telemetry names one tenant;
+//! - values reach ClickHouse as bound parameters or as rows, never within SQL, and every read for a query names one tenant;
 //! - the SQL of a filter may select too much, never too little. The scan tests each fetched record again, and ClickHouse aggregates only
 //!   records that surely match;
 //! - a read that lacks anything marks its snapshot as incomplete.
 //!
 //! Not done here: reading the write-ahead log, and retrying (`clickhouse-writer`). docs/formats/clickhouse.md describes the tables.
 //!
-//! Start at [`Insert`] for writing, and at [`ClickHouseStore`] for reading.
+//! Start at [`Insert`] for writing, and at [`ClickHouseStore`] for reading. [`RollupBuilder`] aggregates ahead of queries.
 
 mod body_field;
 mod client;
@@ -22,6 +22,7 @@ mod document;
 mod error;
 mod insert;
 mod limits;
+mod literals;
 mod pattern;
 mod reader;
 mod requests;
@@ -43,6 +44,6 @@ pub use descriptions::MetricDescription;
 pub use document::{Document, Documents};
 pub use error::ClickHouseError;
 pub use insert::Insert;
-pub use reader::{ClickHouseStore, CommittedDelete};
+pub use reader::{ClickHouseStore, CommittedDelete, RollupBuilder, RollupError, RollupSweeper};
 pub use sample_insert::{KnownSeries, SampleInsert};
-pub use schema::{Deployment, check_shards, is_identifier, migrations, prepare, schema};
+pub use schema::{Deployment, check_shards, is_identifier, migrate, migrations, prepare, schema};

@@ -71,6 +71,8 @@ pub(crate) const EXACT_VALUES_MAX: usize = 4_096;
 /// A longer row of a summary ends its query.
 pub(crate) const SUMMARY_ROW_BYTES_MAX: u64 = 64 * MIB;
 
+/// The last bytes of an unfinished response may be an error, which ClickHouse limits to 16 KiB.
+pub(crate) const ERROR_MARGIN_BYTES: usize = 32 * 1024;
 /// Counts are read and passed on in portions of about this size.
 pub(crate) const PORTION_BYTES: u64 = 512 * KIB;
 /// With more groups, records are fetched instead of counted.
@@ -102,6 +104,8 @@ pub(crate) const SAMPLES_PER_LOAD: u64 = 2_500_000;
 pub(crate) const LOAD_BYTES_MAX: u64 = 16 * MIB;
 /// A snapshot keeps this much of such series, outside the query's memory. Those that were used longest ago are loaded again if needed.
 pub(crate) const LOADS_BYTES_MAX: u64 = 40 * MIB;
+/// After this many selections without a series, a snapshot lists the names of all metrics once. Findings try dozens of names.
+pub(crate) const MISSES_MAX: usize = 4;
 /// A longer list of series fails its query.
 pub(crate) const SERIES_BYTES_MAX: u64 = 256 * MIB;
 /// ClickHouse ends a read of series after this time. The deadline of the query ends it sooner, by closing the connection.
@@ -113,3 +117,30 @@ pub(crate) const VERSIONS_AGE_MAX: Duration = Duration::from_millis(700);
 /// A document keeps this many versions. A writer must find its own version when it reads it back, even if others have
 /// followed. The sorting key of the table `documents` has the same number.
 pub(crate) const VERSIONS_KEPT: u64 = 32;
+
+/// A minute is rolled up this long after its end. Exporters deliver within this time, and later records cost further rows.
+pub(crate) const ROLLUP_DELAY: Duration = Duration::from_secs(15);
+/// One statement rolls up whole minutes, until they have this many records.
+pub(crate) const STEP_RECORDS: u64 = 300_000;
+/// Such a statement, or one of a migration, fails if it takes longer.
+pub(crate) const ROLLUP_TIMEOUT: Duration = Duration::from_secs(900);
+/// The rollups of a tenant without new commits are checked against their records this often.
+pub(crate) const RECHECK_INTERVAL: Duration = Duration::from_secs(300);
+/// A day that is up to date gets its next step after this time. Otherwise steady late records would keep older days from being built.
+pub(crate) const STEP_PAUSE: Duration = Duration::from_secs(20);
+/// A step that takes longer is not published. Sweeps are twice as far apart.
+pub(crate) const STEP_AGE_MAX: Duration = Duration::from_secs(1_800);
+/// Most runs that one sweep removes. Their list is part of a URL.
+pub(crate) const SWEPT_RUNS_MAX: usize = 200;
+/// If the records of a day have more attribute keys, its rollups serve no query that names an attribute of records.
+pub(crate) const ATTRIBUTE_KEYS_MAX: usize = 4_000;
+/// With more streams outside the largest group, each stream gets rows of its own. Their list stays below a megabyte.
+pub(crate) const GROUPED_STREAMS_MAX: usize = 20_000;
+/// Most separate ranges for which a query reads rollups: the longest ones. Each takes up to four parameters.
+pub(crate) const COVERED_RANGES_MAX: usize = 40;
+/// Most minutes that a statement lists. With more, it reads the records of its whole range.
+pub(crate) const LISTED_MINUTES_MAX: usize = 8_000;
+/// If spans may have begun more minutes before a range, a query first asks in which minutes they did.
+pub(crate) const OVERLAP_MINUTES_MAX: u64 = 3;
+/// In a shorter range, the index of the records finds a trace sooner than the three statements that look up its minutes.
+pub(crate) const TRACE_LOOKUP_RANGE_MIN: Duration = Duration::from_secs(3 * 3_600);

@@ -1,21 +1,24 @@
 //! The telemetry of each tenant at one moment, and the reads that its snapshots make.
 //!
-//! A snapshot holds the commits that were last read. Committed rows never change, so all its statements see the same data.
+//! A snapshot holds the commits that were last read. Committed rows never change, so all its statements see the same data, apart from a later delete.
 //!
 //! Start at [`ClickHouseStore::refresh`], then at `records.rs` or `series.rs`.
 
 mod counts;
 mod deletes;
 mod families;
+mod open_response;
 mod plan;
 mod records;
 mod remote_spans;
+mod rollups;
 mod sample;
 mod series;
 mod streams;
 mod summaries;
 
 pub use deletes::CommittedDelete;
+pub use rollups::{RollupBuilder, RollupError, RollupSweeper};
 
 use crate::client::{Client, Rows, Shards};
 use crate::commits::{CommittedRun, Subject, read_runs};
@@ -71,6 +74,7 @@ struct View {
     now: Timestamp,
     is_incomplete: Arc<AtomicBool>,
     stream_lists: Arc<Mutex<StreamLists>>,
+    days: Arc<Mutex<rollups::DayCache>>,
 }
 
 impl ClickHouseStore {
@@ -146,7 +150,17 @@ impl ClickHouseStore {
         let is_stale = committed.read_at.is_none_or(|at| shared.clock.monotonic().saturating_sub(at) > COMMITS_AGE_MAX);
         let now = shared.clock.now();
         let is_incomplete = Arc::new(is_stale.into());
-        View { shared, signal, tenant, runs, deletes, now, is_incomplete, stream_lists: Arc::default() }
+        View {
+            shared,
+            signal,
+            tenant,
+            runs,
+            deletes,
+            now,
+            is_incomplete,
+            stream_lists: Arc::default(),
+            days: Arc::default(),
+        }
     }
 }
 
@@ -283,6 +297,12 @@ impl View {
                 }
             }
         })
+    }
+
+    /// Waits for a read that only saves work. Its failure does not make the snapshot incomplete.
+    fn optional<T>(&self, read: impl Future<Output = Result<T, ClickHouseError>>, watch: &dyn FetchWatch) -> Option<T> {
+        let result = self.watched(read, watch).ok()?;
+        result.inspect_err(|error| tracing::debug!(error = error_chain(error), "a shortcut has failed")).ok()
     }
 
     fn wait<T>(&self, work: impl Future<Output = T>) -> T {

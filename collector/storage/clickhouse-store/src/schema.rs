@@ -5,17 +5,23 @@
 //!
 //! Start at [`schema`].
 
+mod rollups;
+
+pub(crate) use rollups::{ROLLUP_DAYS, ROLLUP_KEYS};
+
 use crate::client::{Client, Shards};
 use crate::error::ClickHouseError;
+use crate::limits::{ROLLUP_TIMEOUT, WRITE_TIMEOUT};
 use crate::row_binary::RowReader;
 use crate::statement::{Parameters, Statement};
+use crate::table_insert::TableInsert;
 use model::Signal;
 use std::sync::atomic::Ordering;
 
 /// The version of the tables. It changes only when earlier collectors can no longer use them.
 pub(crate) const VERSION: u32 = 1;
 /// The number of the latest of the [`migrations`]. A collector works with any revision of its version.
-const REVISION: u32 = 1;
+const REVISION: u64 = 2;
 /// The first version of ClickHouse whose text index is not experimental.
 pub(crate) const SERVER_VERSION_MIN: (u32, u32) = (26, 2);
 
@@ -122,8 +128,13 @@ impl<'a> Deployment<'a> {
         }
     }
 
-    fn deleted_table(self, database: &str) -> String {
-        format!("`{database}`.deleted{}", if self == Deployment::Server { "" } else { "_local" })
+    /// The beginning of the statement that creates a table or a view.
+    fn create(self, kind: &str, database: &str, name: &str) -> String {
+        format!("CREATE {kind} IF NOT EXISTS `{database}`.{name}{}", self.on_cluster())
+    }
+
+    fn local_table(self, database: &str, name: &str) -> String {
+        format!("`{database}`.{name}{}", if self == Deployment::Server { "" } else { "_local" })
     }
 
     fn version_view(self) -> String {
@@ -166,12 +177,53 @@ pub fn is_identifier(name: &str) -> bool {
 pub fn schema(database: &str, deployment: Deployment<'_>) -> Vec<String> {
     let cluster = deployment.cluster();
     let on_cluster = deployment.on_cluster();
-    let create = |kind: &str, name: &str| format!("CREATE {kind} IF NOT EXISTS `{database}`.{name}{on_cluster}");
     let mut all = vec![format!("CREATE DATABASE IF NOT EXISTS `{database}`{on_cluster}")];
-    for Table { name, columns, engine: (engine, argument), layout, sharded_by } in tables() {
+    all.extend(create_tables(database, deployment, tables()));
+    all.extend(rollups::schema(database, deployment));
+    // A distributed table picks the shard by the remainder of its key modulo the total weight. One copy for each
+    // remainder therefore reaches every shard, whatever the weights are.
+    let copies = cluster.map_or_else(
+        || "1".to_owned(),
+        |name| format!("assumeNotNull((SELECT sum(shard_weight) FROM system.clusters WHERE cluster = '{name}' AND replica_num = 1))"),
+    );
+    all.push(format!(
+        "{} AS\nSELECT toUInt32(arrayJoin(range({copies}))) AS copy",
+        deployment.create("VIEW", database, "copies")
+    ));
+    let deleted = deployment.local_table(database, "deleted");
+    for (name, signal) in [("otel_logs", Signal::Logs), ("otel_traces", Signal::Spans)] {
+        all.push(format!("{} AS\n{}", deployment.create("VIEW", database, name), view(database, &deleted, signal)));
+    }
+    all.push(format!("{} AS\n{}", deployment.create("VIEW", database, "metrics"), view_of_samples(database, &deleted)));
+    // This view is created last, so its presence proves that all tables exist. An interrupted creation is repeated.
+    all.push(format!("{} AS\n{}", deployment.create("VIEW", database, "schema_version"), deployment.version_view()));
+    all
+}
+
+/// The statements that bring existing tables to the latest revision. They can be repeated, also while collectors run.
+pub fn migrations(database: &str, deployment: Deployment<'_>) -> Vec<String> {
+    let on_cluster = deployment.on_cluster();
+    // Revision 1: a delete hides only the series of its own tenant.
+    let metrics = view_of_samples(database, &deployment.local_table(database, "deleted"));
+    let mut all = vec![format!("CREATE OR REPLACE VIEW `{database}`.metrics{on_cluster} AS\n{metrics}")];
+    // Revision 2: rollups.
+    all.extend(rollups::schema(database, deployment));
+    all.extend(rollups::list_existing_records(database, deployment));
+    all.push(format!(
+        "CREATE OR REPLACE VIEW `{database}`.schema_version{on_cluster} AS\n{}",
+        deployment.version_view()
+    ));
+    all
+}
+
+fn create_tables(database: &str, deployment: Deployment<'_>, tables: impl IntoIterator<Item = Table>) -> Vec<String> {
+    let cluster = deployment.cluster();
+    let on_cluster = deployment.on_cluster();
+    let mut all = Vec::new();
+    for Table { name, columns, engine: (engine, argument), layout, sharded_by } in tables {
         let local = format!("{name}{}", if cluster.is_some() { "_local" } else { "" });
         let engine = format!("{}{engine}({argument})", if on_cluster.is_empty() { "" } else { "Replicated" });
-        let table = create("TABLE", &local);
+        let table = deployment.create("TABLE", database, &local);
         let columns = columns.join(",\n    ");
         // The compare-and-swap of documents needs ClickHouse to drop the second insert of a version. Replicated tables
         // deduplicate by default; other tables only with this setting.
@@ -183,35 +235,10 @@ pub fn schema(database: &str, deployment: Deployment<'_>) -> Vec<String> {
         ));
         all.extend(cluster.map(|cluster| {
             let engine = format!("Distributed('{cluster}', '{database}', '{local}', {sharded_by})");
-            format!("{} AS `{database}`.{local}\nENGINE = {engine}", create("TABLE", name))
+            format!("{} AS `{database}`.{local}\nENGINE = {engine}", deployment.create("TABLE", database, name))
         }));
     }
-    // A distributed table picks the shard by the remainder of its key modulo the total weight. One copy for each
-    // remainder therefore reaches every shard, whatever the weights are.
-    let copies = cluster.map_or_else(
-        || "1".to_owned(),
-        |name| format!("assumeNotNull((SELECT sum(shard_weight) FROM system.clusters WHERE cluster = '{name}' AND replica_num = 1))"),
-    );
-    all.push(format!("{} AS\nSELECT toUInt32(arrayJoin(range({copies}))) AS copy", create("VIEW", "copies")));
-    let deleted = deployment.deleted_table(database);
-    for (name, signal) in [("otel_logs", Signal::Logs), ("otel_traces", Signal::Spans)] {
-        all.push(format!("{} AS\n{}", create("VIEW", name), view(database, &deleted, signal)));
-    }
-    all.push(format!("{} AS\n{}", create("VIEW", "metrics"), view_of_samples(database, &deleted)));
-    // This view is created last, so its presence proves that all tables exist. An interrupted creation is repeated.
-    all.push(format!("{} AS\n{}", create("VIEW", "schema_version"), deployment.version_view()));
     all
-}
-
-/// The statements that bring existing tables to the latest revision. They can be repeated, also while collectors run.
-pub fn migrations(database: &str, deployment: Deployment<'_>) -> Vec<String> {
-    let views = [
-        // Revision 1: a delete hides only the series of its own tenant.
-        ("metrics", view_of_samples(database, &deployment.deleted_table(database))),
-        ("schema_version", deployment.version_view()),
-    ];
-    let on_cluster = deployment.on_cluster();
-    views.map(|(name, sql)| format!("CREATE OR REPLACE VIEW `{database}`.{name}{on_cluster} AS\n{sql}")).into()
 }
 
 fn tables() -> [Table; 11] {
@@ -426,8 +453,7 @@ pub async fn prepare(client: &Client) -> Result<(), ClickHouseError> {
     }
     match check_tables(client).await {
         Err(ClickHouseError::NoTable(_)) => {}
-        Err(error) => return Err(error),
-        Ok(()) => return migrate(client).await,
+        checked => return checked,
     }
     // Behind a load balancer, tables on one server would hold a random share of the records.
     if let Some(cluster) =
@@ -443,16 +469,13 @@ pub async fn prepare(client: &Client) -> Result<(), ClickHouseError> {
     check_tables(client).await
 }
 
-/// Applies the [`migrations`] on a single server, once for each client. Where it cannot, it tells the operator how to.
-async fn migrate(client: &Client) -> Result<(), ClickHouseError> {
-    // The first tables have no such column.
-    let sql = format!(
-        "SELECT JSONExtractUInt(formatRow('JSONEachRow', *), 'revision') FROM {}",
-        client.table("schema_version")
-    );
-    let revisions = client.look_up(&Statement::plain(sql), Shards::All, |row| row.u64()).await?;
-    if revisions.iter().all(|revision| *revision >= REVISION.into())
-        || client.has_tried_migrations.swap(true, Ordering::Relaxed)
+/// Applies the [`migrations`] on a single server, once for each client. Where it cannot, it tells the operator how to. That may take
+/// minutes. A further call notices when the operator has applied them.
+pub async fn migrate(client: &Client) -> Result<(), ClickHouseError> {
+    if client.revision.load(Ordering::Relaxed) < REVISION {
+        check_tables(client).await?;
+    }
+    if client.revision.load(Ordering::Relaxed) >= REVISION || client.has_tried_migrations.swap(true, Ordering::Relaxed)
     {
         return Ok(());
     }
@@ -462,13 +485,18 @@ async fn migrate(client: &Client) -> Result<(), ClickHouseError> {
         return Ok(());
     }
     for sql in migrations(client.database(), Deployment::Server) {
-        if let Err(error) = client.execute(&sql, None).await {
+        let began = tokio::time::Instant::now();
+        if let Err(error) = client.execute_long(&Statement::plain(sql), ROLLUP_TIMEOUT).await {
+            // A lost connection is worth another attempt. A refusal or a timeout would only recur.
+            let is_transient =
+                matches!(error, ClickHouseError::Unreachable { .. }) && began.elapsed() < WRITE_TIMEOUT / 2;
+            client.has_tried_migrations.store(!is_transient, Ordering::Relaxed);
             tracing::warn!(error = basics::error_chain(&error), "{advice}");
             return Ok(());
         }
     }
     tracing::info!(revision = REVISION, "tables upgraded in ClickHouse");
-    Ok(())
+    check_tables(client).await
 }
 
 /// Runs a query and returns the text in its first row.
@@ -479,10 +507,15 @@ async fn query_text(client: &Client, sql: &str) -> Result<Option<String>, ClickH
 
 /// Checks the version of the tables, and learns the name of their cluster and its quorum.
 pub(crate) async fn check_tables(client: &Client) -> Result<(), ClickHouseError> {
-    let statement = Statement::plain(format!("SELECT version, cluster FROM {}", client.table("schema_version")));
-    let found = client.look_up(&statement, Shards::All, |row| Some((row.u32()?, row.text()?.to_owned()))).await?;
+    // The first tables have no column for the revision.
+    let revision = "JSONExtractUInt(formatRow('JSONEachRow', *), 'revision')";
+    let statement =
+        Statement::plain(format!("SELECT version, cluster, {revision} FROM {}", client.table("schema_version")));
+    let found =
+        client.look_up(&statement, Shards::All, |row| Some((row.u32()?, row.text()?.to_owned(), row.u64()?))).await?;
     match found.into_iter().next().unwrap_or_default() {
-        (VERSION, cluster) if cluster.is_empty() || is_identifier(&cluster) => {
+        (VERSION, cluster, revision) if cluster.is_empty() || is_identifier(&cluster) => {
+            client.revision.store(revision, Ordering::Relaxed);
             // The quorum is stored first, because inserts take a known cluster to mean that the quorum is known too.
             if !cluster.is_empty() {
                 client.quorum.store(read_quorum(client, &cluster).await?, Ordering::Relaxed);
@@ -490,8 +523,8 @@ pub(crate) async fn check_tables(client: &Client) -> Result<(), ClickHouseError>
             client.cluster.get_or_init(|| cluster);
             Ok(())
         }
-        (VERSION, _) => Err(ClickHouseError::Malformed("the name of the cluster is invalid")),
-        (other, _) => Err(ClickHouseError::SchemaVersion(other)),
+        (VERSION, ..) => Err(ClickHouseError::Malformed("the name of the cluster is invalid")),
+        (other, ..) => Err(ClickHouseError::SchemaVersion(other)),
     }
 }
 
@@ -530,7 +563,7 @@ async fn read_quorum(client: &Client, cluster: &str) -> Result<u64, ClickHouseEr
     Ok(quorum)
 }
 
-/// Fails unless every server that an insert needs answers.
+/// Fails unless every server that an insert needs takes one.
 pub async fn check_shards(client: &Client) -> Result<(), ClickHouseError> {
     // A read of the distributed table needs only one replica of each shard, but an insert with a quorum needs all.
     let table = match client.cluster() {
@@ -540,5 +573,7 @@ pub async fn check_shards(client: &Client) -> Result<(), ClickHouseError> {
         _ => client.table("collectors"),
     };
     let statement = Statement::plain(format!("SELECT count() FROM {table}"));
-    client.look_up(&statement, Shards::All, |row| row.u64()).await.map(drop)
+    client.look_up(&statement, Shards::All, |row| row.u64()).await?;
+    // A shard without Keeper, or with a full disk, still answers reads. This row names no record, and has expired.
+    TableInsert::new("deleted", "expires UInt32").send_copies(client, &1_u32.to_le_bytes()).await
 }

@@ -10,7 +10,7 @@ const NANOS_MAX: i64 = 4_000_000_000_000_000_000;
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Parameters(Vec<String>);
 
-/// A statement that only reads.
+/// A statement that has no rows of its own.
 #[derive(Debug, Clone)]
 pub(crate) struct Statement {
     pub(crate) sql: String,

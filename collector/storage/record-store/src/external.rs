@@ -49,6 +49,9 @@ pub trait ExternalRecords: Debug + Send + Sync {
     /// Durably hides records from the snapshots of all collectors, within about a second. `times` covers them. Blocks.
     fn delete(&self, sequences: &BTreeMap<CollectorId, Vec<u64>>, times: TimeRange) -> Result<(), ExternalDeleteError>;
 
+    /// How many deletes apply to these records.
+    fn delete_count(&self) -> usize;
+
     /// Whether even a successful read may give an incomplete result: the commits were stale, a shard was skipped, or an
     /// earlier read of the same snapshot has failed.
     fn is_incomplete(&self) -> bool;
@@ -157,6 +160,8 @@ pub struct PageRequest {
     pub records_max: usize,
     /// About the most bytes of records. A page has at least one record, if there is any.
     pub bytes_max: u64,
+    /// All older pages are going to be read too.
+    pub is_exhaustive: bool,
 }
 
 /// Consecutive records of a selection.
@@ -251,7 +256,7 @@ pub struct CountedGroup {
     pub roles: u8,
     /// For [`SpanCounts::Patterns`], the collector and the sequence of the newest one.
     pub newest: Option<(CollectorId, u64)>,
-    /// The time slots that have any of them, in no order.
+    /// The time slots that have any of them, in no order. A slot may come in several pieces.
     pub slots: Vec<SlotCounts>,
 }
 

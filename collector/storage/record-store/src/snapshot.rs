@@ -121,6 +121,11 @@ impl Snapshot {
         external.delete(sequences, times)
     }
 
+    /// How many deletes apply to the records in the database.
+    pub fn external_delete_count(&self) -> usize {
+        self.external.as_ref().map_or(0, |external| external.delete_count())
+    }
+
     /// Whether results may lack records of the database; see [`ExternalRecords::is_incomplete`].
     pub fn is_external_incomplete(&self) -> bool {
         self.external.as_ref().is_some_and(|external| external.is_incomplete())

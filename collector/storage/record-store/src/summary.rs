@@ -16,6 +16,8 @@ pub struct SummaryRequest {
     pub separates_roots: bool,
     /// Whether that record has the time, the duration and the trace of the group's slowest span.
     pub wants_slowest: bool,
+    /// Whether that record's database statement may have other literals than those of its group, and the command of a cache any text.
+    pub ignores_literals: bool,
     /// The numeric fields, each with what is needed of it.
     pub measures: Vec<Measure>,
 }

@@ -154,11 +154,12 @@ impl FetchedPages {
         number: usize,
         guard: &QueryGuard,
     ) -> Result<NewPage, Stop> {
-        let number = if self.state.lock().is_exhaustive { PAGE_RECORDS.len() } else { number };
+        let is_exhaustive = self.state.lock().is_exhaustive;
+        let number = if is_exhaustive { PAGE_RECORDS.len() } else { number };
         let mut sizes = self.state.lock().first_records.into_iter().chain(PAGE_RECORDS);
         let records_max = sizes.nth(number).unwrap_or(PAGE_RECORDS[PAGE_RECORDS.len() - 1]);
         let bytes_max = (guard.free_bytes() / PAGE_SHARE_OF_MEMORY).clamp(*PAGE_BYTES.start(), *PAGE_BYTES.end());
-        let request = PageRequest { before, records_max, bytes_max };
+        let request = PageRequest { before, records_max, bytes_max, is_exhaustive };
         let (page, memory) = self.fetch(request, bytes_max * PAGE_MEMORY_PER_BYTE, guard)?;
         let outline = page_outline(&page);
         let next = page.next;
@@ -166,7 +167,7 @@ impl FetchedPages {
         let first = state.known.last().map_or(0, |last| last.sources.end);
         let sources = first..first + outline.len();
         let records_max = outline.iter().map(|(records, _)| records).sum();
-        let request = PageRequest { before, records_max, bytes_max: u64::MAX };
+        let request = PageRequest { before, records_max, bytes_max: u64::MAX, is_exhaustive: false };
         state.known.push(KnownPage { request, sources: sources.clone(), outline, bytes: memory.bytes() });
         Ok(NewPage { batches: sources.clone().zip(state.open(page, sources, memory)).collect(), next })
     }

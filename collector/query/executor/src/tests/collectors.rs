@@ -93,6 +93,10 @@ impl ExternalRecords for KnownCollectors {
         Ok(())
     }
 
+    fn delete_count(&self) -> usize {
+        0
+    }
+
     fn is_incomplete(&self) -> bool {
         false
     }

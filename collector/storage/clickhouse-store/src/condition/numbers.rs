@@ -9,7 +9,7 @@ use model::{Field, RecordField, Signal};
 /// The kind of a value that only the scan can read. The lower kinds are those of [`record_store::NumberKind`], in their order.
 pub(crate) const UNREADABLE_KIND: u8 = 3;
 /// About 78 hours. Longer spans are rare, and lie beyond the classes of TraceQL's histograms.
-const DURATION_NANOS_MAX: i64 = 1 << 48;
+pub(crate) const DURATION_NANOS_MAX: i64 = 1 << 48;
 /// A smaller double has bits beyond the pieces of a sum.
 const MAGNITUDE_MIN: &str = "1e-14";
 

@@ -5,6 +5,7 @@
 use super::families::{GroupClasses, families};
 use super::plan::{NANOS, Plan, slot_number};
 use super::records::Pages;
+use super::rollups::{CountSources, Rollup, RollupRequest};
 use crate::client::Shards;
 use crate::condition::{Bound, NONE, all_of, any_of, not};
 use crate::limits::{GROUPS_MAX, LOOKUP_BYTES_MAX, NUMBERS_PER_PARAMETER_MAX, PATTERNS_MAX, SPANS_PER_SLOW_TRACE};
@@ -17,12 +18,20 @@ use model::{CollectorId, Filter, Signal, SpanStatus, TimeRange};
 use record_store::traffic::EXAMPLE_NANOS_MIN;
 use record_store::{
     CountedBatch, CountedGroup, Counts, ExternalPages, FetchError, FetchWatch, Grouping, Longest, RecordPredicate,
-    SlotCounts, SpanCounts, TakeCounts,
+    SlotCounts, SpanCounts, TakeCounts, TimeSlots,
 };
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-/// For each collector, the sequences of the newest record of each group.
-type Newest = BTreeMap<CollectorId, Vec<u64>>;
+/// The SQL for the time and the id of a group's newest record.
+pub(super) const NEWEST: &str = "max((toUnixTimestamp64Nano(time), bitShiftLeft(toUInt128(sequence), 64) + collector))";
+
+/// The newest record of each group.
+#[derive(Default)]
+struct Newest {
+    sequences: BTreeMap<CollectorId, Vec<u64>>,
+    /// Their times, so that ClickHouse can use the primary key.
+    seconds: BTreeSet<u64>,
+}
 
 pub(super) fn count(
     pages: &Pages,
@@ -33,8 +42,11 @@ pub(super) fn count(
 ) -> Result<(), FetchError> {
     let view = &pages.records.view;
     let signal = pages.records.signal;
+    let request =
+        RollupRequest { candidates: candidates(grouping.spans), fields: grouping.fields, slots: grouping.slots };
+    let mut sources = CountSources::new(pages, request, evaluate, watch);
     let (plan, mut parameters) =
-        pages.translating(evaluate, watch, |translator| Plan::new(pages, grouping.fields, translator));
+        sources.records.translating(evaluate, watch, |translator| Plan::new(&sources, grouping.fields, translator));
     let mut plan = plan.ok_or(FetchError::Unsupported)?;
     // Calls need an exact filter: ClickHouse pairs the spans, and the pairs cannot be corrected afterwards.
     if grouping.spans == SpanCounts::Calls && !(plan.evaluated.is_empty() && plan.surely.is_empty()) {
@@ -46,8 +58,8 @@ pub(super) fn count(
         SpanCounts::Calls => &["class", "roles"],
         SpanCounts::Patterns => &["pattern"],
     });
-    let counted = pages.and(all_of(plan.exact.clone()), parameters.clone());
-    let statement = build_statement(&plan, &counted, grouping);
+    sources.restrict(all_of(plan.exact.clone()), parameters.clone());
+    let statement = build_statement(&plan, &sources, grouping);
     if !statement.fits() {
         return Err(FetchError::TooLarge);
     }
@@ -55,7 +67,7 @@ pub(super) fn count(
     let evaluated = Filter::And(plan.evaluated.clone());
     let mut has_rest = false;
     let mut classes = GroupClasses::default();
-    let mut newest = Newest::new();
+    let mut newest = Newest::default();
     let mut total = 0;
     // Each group arrives with one record that represents it, and the scan's filter tests that record. The records are
     // renumbered so that their batches keep the order of the groups. A group that fails the filter loses its counts but
@@ -93,7 +105,7 @@ pub(super) fn count(
         take(Counts { batches: batches.collect(), ..Counts::default() }).map(|()| count)
     })?;
     let families = if grouping.spans == SpanCounts::Calls {
-        families(&counted, &classes, grouping.bytes_max, watch)?
+        families(&sources, &classes, grouping.bytes_max, watch)?
     } else {
         Vec::new()
     };
@@ -110,18 +122,24 @@ fn note_newest(group: &mut CountedGroup, all: &mut Newest) -> Option<()> {
     // For patterns, the statement puts the time and the id of the newest record where an example would be. The id has
     // the sequence in its upper half and the collector in its lower half.
     let examples = group.slots.iter_mut().filter_map(|slot| slot.example.take());
-    if let Some((_, id)) = examples.map(|(time, id)| (time, u128::from_le_bytes(id))).max() {
+    if let Some((time, id)) = examples.map(|(time, id)| (time, u128::from_le_bytes(id))).max() {
         let collector = CollectorId(u32::try_from(id & u128::from(u64::MAX)).ok()?);
         let sequence = u64::try_from(id >> 64).ok()?;
         group.newest = Some((collector, sequence));
-        all.entry(collector).or_default().push(sequence);
+        all.sequences.entry(collector).or_default().push(sequence);
+        all.seconds.insert(u64::try_from(time / 1_000_000_000).ok()?);
     }
     Some(())
 }
 
-/// Conditions of which each of these records meets one.
-fn selecting(newest: &Newest, parameters: &mut Parameters) -> Result<Vec<String>, FetchError> {
+/// The condition for these records; `None` without any.
+fn selecting(newest: &Newest, parameters: &mut Parameters) -> Result<Option<String>, FetchError> {
+    if newest.seconds.is_empty() {
+        return Ok(None);
+    }
+    let is_in_time = format!("toRelativeSecondNum(time) IN {}", parameters.long_list(newest.seconds.iter().copied()));
     let lists = newest
+        .sequences
         .iter()
         .flat_map(|(collector, all)| all.chunks(NUMBERS_PER_PARAMETER_MAX).map(|list| (collector.0, list)));
     let conditions = Vec::from_iter(lists.map(|(collector, list)| {
@@ -131,7 +149,7 @@ fn selecting(newest: &Newest, parameters: &mut Parameters) -> Result<Vec<String>
             parameters.list("UInt64", list)
         )
     }));
-    if parameters.fit() { Ok(conditions) } else { Err(FetchError::TooLarge) }
+    if parameters.fit() { Ok(Some(all_of([is_in_time, any_of(conditions)]))) } else { Err(FetchError::TooLarge) }
 }
 
 pub(super) fn keep_longest(
@@ -191,43 +209,33 @@ fn fetch_number(
 }
 
 /// One row for each group: a record, and then what [`read_group`] reads.
-fn build_statement(plan: &Plan, pages: &Pages, grouping: Grouping<'_>) -> Statement {
+fn build_statement(plan: &Plan, sources: &CountSources, grouping: Grouping<'_>) -> Statement {
+    let pages = &sources.records;
     let mut parameters = pages.parameters.clone();
     let slot = slot_number(grouping.slots, &mut parameters);
-    let none = "(toInt64(0), toFixedString('', 16))";
-    let (rounded, example) = match grouping.spans {
-        SpanCounts::Plain => ("toInt64(0)".to_owned(), none.to_owned()),
-        SpanCounts::Patterns => {
-            ("toInt64(0)".to_owned(), format!("max(({NANOS}, bitShiftLeft(toUInt128(sequence), 64) + collector))"))
-        }
-        SpanCounts::Durations | SpanCounts::Classes | SpanCounts::Calls => (bucket_start("duration"), none.to_owned()),
-        SpanCounts::TimeSeriesSet => (
-            "greatest(duration, 4) - greatest(duration, 4) % intDiv(roundToExp2(greatest(duration, 4)), 4)".to_owned(),
-            format!(
-                "maxIf((duration, trace_id), duration >= {EXAMPLE_NANOS_MIN} OR status = {})",
-                SpanStatus::Error.number()
-            ),
-        ),
-    };
-    let durations = if matches!(grouping.spans, SpanCounts::Plain | SpanCounts::Patterns) {
-        "emptyArrayUInt8()"
-    } else {
-        "groupArray((toInt64(rounded), records))"
-    };
     let keys = plan.key_names();
     let expressions = plan.key_expressions();
-    // Three levels of grouping: by duration bucket within a time slot, by time slot, and by group.
-    let by_duration = format!(
-        "SELECT {expressions}, {slot} AS slot, {rounded} AS rounded, any(stream) AS any_stream, \
-             min({NANOS}) AS first_time, max({NANOS}) AS last_time, count() AS records, {example} AS slowest \
-             FROM {} WHERE {} GROUP BY {keys}, slot, rounded",
+    let [of_records, of_rollup] = details(grouping.spans);
+    let mut by_slot = format!(
+        "SELECT {expressions}, {slot} AS slot, any(stream) AS slot_stream, count() AS slot_records, \
+         (min({NANOS}), max({NANOS}), slot_records, {of_records}) AS counts FROM {} WHERE {} GROUP BY {keys}, slot",
         pages.records.table(),
         pages.condition
     );
-    let by_slot = format!(
-        "SELECT {keys}, any(any_stream) AS slot_stream, sum(records) AS slot_records, \
-             (min(first_time), max(last_time), slot_records, {durations}, max(slowest)) AS counts FROM ({by_duration}) GROUP BY {keys}, slot"
-    );
+    if let Some(rolled_up) = &sources.rolled_up {
+        let rollup = if rolled_up.rollup == Rollup::Calls { Rollup::Operations } else { rolled_up.rollup };
+        let rows = rolled_up.rows(rollup, &mut parameters);
+        let is_by_minute = matches!(grouping.slots, TimeSlots::Even { width: 60_000_000_000, .. });
+        by_slot += &format!(" UNION ALL SELECT {expressions}, {slot} AS slot, ");
+        // Nearly each such row is a slot already, and merging them takes six times as long as passing them on.
+        by_slot += &if grouping.spans == SpanCounts::TimeSeriesSet && is_by_minute {
+            format!("stream, record_count, ({NANOS}, last_nanos, record_count, steps, example) {rows}")
+        } else {
+            format!(
+                "any(stream), sum(record_count), (min({NANOS}), max(last_nanos), sum(record_count), {of_rollup}) {rows} GROUP BY {keys}, slot"
+            )
+        };
+    }
     let marks = [("class", "String", ""), ("roles", "UInt8", "")];
     let record =
         Vec::from_iter(read_columns(pages.records.signal).chain(marks).map(|(name, kind, _)| {
@@ -241,6 +249,47 @@ fn build_statement(plan: &Plan, pages: &Pages, grouping: Grouping<'_>) -> Statem
         GROUPS_MAX + 1
     );
     Statement { sql, parameters }
+}
+
+/// The rollups that have what a count needs.
+fn candidates(spans: SpanCounts) -> &'static [Rollup] {
+    match spans {
+        SpanCounts::Plain => &[Rollup::Streams, Rollup::Operations],
+        SpanCounts::Patterns => &[Rollup::Patterns],
+        SpanCounts::Durations | SpanCounts::Classes | SpanCounts::TimeSeriesSet => &[Rollup::Operations],
+        SpanCounts::Calls => &[Rollup::Calls],
+    }
+}
+
+/// The SQL for the durations and the example of a slot: from records, and from a rollup.
+fn details(spans: SpanCounts) -> [String; 2] {
+    let none = "(toInt64(0), toFixedString('', 16))";
+    match spans {
+        SpanCounts::Plain => [none; 2].map(|example| format!("emptyArrayUInt8(), {example}")),
+        SpanCounts::Patterns => [NEWEST, "max(newest)"].map(|newest| format!("emptyArrayUInt8(), {newest}")),
+        SpanCounts::Durations | SpanCounts::Classes | SpanCounts::Calls => {
+            [&counts_by(&bucket_start("duration")), "sumMap(buckets)"].map(|durations| format!("{durations}, {none}"))
+        }
+        SpanCounts::TimeSeriesSet => {
+            [format!("{}, {}", counts_by(&step_start("duration")), example()), "sumMap(steps), max(example)".to_owned()]
+        }
+    }
+}
+
+/// The SQL for a map from the values of an integer to their numbers of rows. `sumMap` takes twice as long with two arrays.
+pub(super) fn counts_by(key: &str) -> String {
+    format!("sumMap(map(toInt64({key}), toUInt64(1)))")
+}
+
+/// The SQL for the duration and the trace of the slowest span that may be an example.
+pub(super) fn example() -> String {
+    format!("maxIf((duration, trace_id), duration >= {EXAMPLE_NANOS_MIN} OR status = {})", SpanStatus::Error.number())
+}
+
+/// The SQL for the shortest duration of a [step](record_store::traffic::duration_step).
+pub(super) fn step_start(nanos: &str) -> String {
+    let nanos = format!("greatest({nanos}, 4)");
+    format!("{nanos} - {nanos} % intDiv(roundToExp2({nanos}), 4)")
 }
 
 /// The SQL for the shortest duration of the bucket of a duration; see [`record_store::traffic::Durations`].

@@ -2,9 +2,11 @@
 //!
 //! The list needs only an insert, so a delete is atomic and works on any cluster. The rewrite needs the right to alter tables, and in a
 //! cluster ClickHouse Keeper. Without those, the rows stay on disk until they expire, and the log has the SQL that removes them.
+//!
+//! Not done here: rollups are ignored from the commit on, and then rebuilt and swept (`rollups.rs`).
 
 use super::{ClickHouseStore, View};
-use crate::client::Shards;
+use crate::client::{Client, Shards};
 use crate::commits::{Commit, CommittedRun, Run, Subject};
 use crate::error::ClickHouseError;
 use crate::limits::{DELETED_ID_BYTES, DELETES_MAX};
@@ -163,17 +165,21 @@ impl View {
                 ("samples", format!("{within} AND (tenant, series) IN (SELECT tenant, id {listed})"))
             }
         };
-        let statement = |location: &str| {
-            format!("ALTER TABLE {}{location} DELETE WHERE {condition}", self.client().local_table(table))
-        };
-        let location = self.client().cluster().map_or_else(String::new, |cluster| format!(" ON CLUSTER `{cluster}`"));
-        if let Err(error) = self.wait(self.client().execute_with(REWRITE_SETTINGS, &statement(&location), None)) {
-            tracing::warn!(
-                error = error_chain(&error),
-                sql = statement(""),
-                "deleted data is hidden, but stays on the disks of ClickHouse until it expires; to remove it now, run this SQL on each server"
-            );
-        }
+        self.wait(remove_rows(self.client(), table, &condition));
+    }
+}
+
+/// Asks ClickHouse to remove hidden rows from disk. If it refuses, the log has the SQL.
+pub(super) async fn remove_rows(client: &Client, table: &str, condition: &str) {
+    let table = client.local_table(table);
+    let location = client.cluster().map_or_else(String::new, |cluster| format!(" ON CLUSTER `{cluster}`"));
+    let sql = format!("ALTER TABLE {table}{location} DELETE WHERE {condition}");
+    if let Err(error) = client.execute_with(REWRITE_SETTINGS, &sql, None).await {
+        tracing::warn!(
+            error = error_chain(&error),
+            sql = format!("ALTER TABLE {table} DELETE WHERE {condition}"),
+            "deleted data is hidden, but stays on the disks of ClickHouse until it expires; to remove it now, run this SQL on each server"
+        );
     }
 }
 

@@ -7,9 +7,10 @@
 //!
 //! Start at [`Plan::new`].
 
-use super::records::Pages;
+use super::rollups::CountSources;
 use crate::body_field::{DOUBT, label_token, path_token};
 use crate::condition::{Bound, NONE, Translator, all_of, filter_fields};
+use crate::literals::with_equal_literals;
 use crate::statement::Parameters;
 use model::{AttributeScope, Field, Filter, RecordField, Signal, ValueKind};
 use record_store::TimeSlots;
@@ -41,7 +42,10 @@ struct BodyField {
 
 impl Plan {
     /// `None` if one of the fields cannot tell groups apart, or if no record could be aggregated.
-    pub(super) fn new(pages: &Pages, fields: &[Field], translator: &mut Translator<'_>) -> Option<Plan> {
+    pub(super) fn new(sources: &CountSources, fields: &[Field], translator: &mut Translator<'_>) -> Option<Plan> {
+        let pages = &sources.records;
+        // The fields of a rollup have few values, and a rest would have to be found among all records.
+        let is_rolled_up = sources.rolled_up.is_some();
         let signal = pages.records.signal;
         let mut plan = Plan::default();
         let mut fields = Vec::from_iter(fields);
@@ -53,7 +57,7 @@ impl Plan {
                 condition_fields.iter().all(|field| **field != Field::Body && field_columns(field, signal).is_some());
             if translated.is_exact {
                 plan.exact.push(translated.sql);
-            } else if is_groupable && (translated.sql == NONE || has_few_values(condition)) {
+            } else if is_groupable && (is_rolled_up || translated.sql == NONE || has_few_values(condition)) {
                 // The groups are split by the fields of this condition, so one record decides for its whole group. The
                 // SQL is not used, and its parameters are taken back.
                 translator.parameters = before;
@@ -97,6 +101,11 @@ impl Plan {
         let token = label_token(label, parameters)?;
         self.add_body_field(label, token, parameters);
         Some(())
+    }
+
+    /// Puts statements into one group if they differ only in plain literals.
+    pub(super) fn ignore_literals(&mut self, parameters: &mut Parameters) {
+        self.attributes = self.attributes.as_ref().map(|entries| with_equal_literals(entries, parameters));
     }
 
     fn add_body_field(&mut self, key: &str, token: String, parameters: &mut Parameters) {
@@ -189,7 +198,7 @@ fn attribute_key(field: &Field) -> Option<&str> {
 }
 
 /// The conditions that must all hold.
-fn conjuncts(filter: &Filter) -> Vec<&Filter> {
+pub(super) fn conjuncts(filter: &Filter) -> Vec<&Filter> {
     match filter {
         Filter::And(all) => all.iter().flat_map(conjuncts).collect(),
         other => vec![other],
@@ -197,7 +206,7 @@ fn conjuncts(filter: &Filter) -> Vec<&Filter> {
 }
 
 /// The columns that a field is made of, besides attributes. `None` for a field that hardly two records share.
-fn field_columns(field: &Field, signal: Signal) -> Option<&'static [&'static str]> {
+pub(super) fn field_columns(field: &Field, signal: Signal) -> Option<&'static [&'static str]> {
     let is_span = signal == Signal::Spans;
     Some(match field {
         Field::Service => &["sender"],

@@ -2,6 +2,7 @@
 //!
 //! Start at `Records::select`, then at `Pages::page`.
 
+use super::open_response::{OpenResponse, PageRows};
 use super::streams::RangeStreams;
 use super::{ClickHouseStore, View, covering};
 use crate::client::Shards;
@@ -15,6 +16,7 @@ use crate::statement::{Parameters, Statement};
 use basics::{TenantId, Timestamp};
 use engine::ExternalDeleteError;
 use model::{CollectorId, Filter, Signal, Stream, TimeRange};
+use parking_lot::Mutex;
 use record_store::{
     ExternalPages, ExternalRecords, ExternalStore, FetchError, FetchWatch, Grouping, Longest, Page, PageRequest,
     RecordPredicate, Selection, SummaryRequest, TakeCounts, TakeSummaries, TimeSlots,
@@ -22,6 +24,11 @@ use record_store::{
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+
+const NEWEST_FIRST: &str = "ORDER BY time DESC, sequence DESC, collector DESC";
+/// From this `LIMIT` on, ClickHouse 26.7 reads the whole range if the order goes beyond the sorting key; see
+/// findings/clickhouse-limit-1500-reads-everything.sh.
+const FULL_SCAN_LIMIT: usize = 1_500;
 
 /// The records of one tenant and signal at one moment.
 #[derive(Debug, Clone)]
@@ -42,6 +49,9 @@ pub(super) struct Pages {
     pub(super) parameters: Parameters,
     /// When they may have begun.
     pub(super) starts: TimeRange,
+    /// All visible matches that began in this range are selected; `None` after a further condition.
+    pub(super) whole_range: Option<TimeRange>,
+    response: Arc<Mutex<OpenResponse>>,
 }
 
 impl ExternalStore for ClickHouseStore {
@@ -105,16 +115,30 @@ impl ExternalRecords for Records {
         }
         let records = self.clone();
         let condition = all_of(conditions);
-        let all = Pages { records, filter: filter.clone(), condition, parameters, starts };
+        let all = Pages {
+            records,
+            filter: filter.clone(),
+            condition,
+            parameters,
+            starts,
+            whole_range: None,
+            response: Arc::default(),
+        };
         // The SQL may select too much, because the scan tests each fetched record again.
         let (matches, parameters) =
             all.translating(evaluate, watch, |translator| translator.translate(filter, Bound::Maybe));
-        Some(Box::new(all.and(matches.sql, parameters)))
+        let whole_range = self.after.is_empty().then_some(TimeRange { start: range.start.max(since), ..range });
+        let pages = Pages { whole_range, ..all.and(matches.sql, parameters) };
+        Some(Box::new(super::rollups::traces::narrow(&pages, watch).unwrap_or(pages)))
     }
 
     fn delete(&self, sequences: &BTreeMap<CollectorId, Vec<u64>>, times: TimeRange) -> Result<(), ExternalDeleteError> {
         let ids = sequences.iter().flat_map(|(collector, all)| all.iter().map(|sequence| (*collector, *sequence)));
         self.view.delete(ids, times, 0)
+    }
+
+    fn delete_count(&self) -> usize {
+        self.view.deletes.len()
     }
 
     fn is_incomplete(&self) -> bool {
@@ -171,10 +195,8 @@ impl ExternalPages for Pages {
     fn page(&self, request: PageRequest, watch: &dyn FetchWatch) -> Result<Page, FetchError> {
         let view = &self.records.view;
         let signal = self.records.signal;
-        let statement = self.statement(request);
-        let mut response = view.fetch(&statement, Shards::All, request.bytes_max, watch)?;
-        // Dropping the unread rest cancels the read. The last row may then be cut, and the next page fetches it again.
-        let is_whole = response.rest.take().is_none();
+        let (statement, response) = self.fetch_page(request, watch)?;
+        let is_whole = !response.has_more;
         let mut input = RowReader(&response.bytes);
         let mut rows = Vec::new();
         while !input.0.is_empty() {
@@ -255,9 +277,38 @@ impl Pages {
 
     /// The records for which a further condition holds. `parameters` must begin with those of these pages.
     pub(super) fn and(&self, condition: String, parameters: Parameters) -> Pages {
-        Pages { condition: all_of([self.condition.clone(), condition]), parameters, ..self.clone() }
+        Pages {
+            condition: all_of([self.condition.clone(), condition]),
+            parameters,
+            whole_range: None,
+            response: Arc::default(),
+            ..self.clone()
+        }
     }
 
+    fn fetch_page(&self, request: PageRequest, watch: &dyn FetchWatch) -> Result<(Statement, PageRows), FetchError> {
+        let view = &self.records.view;
+        let Statement { sql: unordered, parameters } = self.statement(request);
+let mut statement = Statement { sql: format!("{unordered} {NEWEST_FIRST}"), parameters };
+        if request.is_exhaustive {
+            let open = std::mem::replace(&mut *self.response.lock(), OpenResponse::Ended);
+            if let Some((rows, left)) = open.next_page(view, self.records.signal, &statement, request, watch) {
+                *self.response.lock() = left;
+                return Ok((statement, rows));
+            }
+        }
+        let limit = statement.parameters.number("UInt64", request.records_max);
+statement.sql = if request.records_max < FULL_SCAN_LIMIT {
+format!("{unordered} {NEWEST_FIRST} LIMIT {limit}")
+} else {
+format!("SELECT * FROM ({unordered} ORDER BY time DESC LIMIT {limit} WITH TIES) {NEWEST_FIRST} LIMIT {limit}")
+};
+        // Dropping the unread rest cancels the read. The last row may then be cut, and the next page fetches it again.
+        let response = view.fetch(&statement, Shards::All, request.bytes_max, watch)?;
+        Ok((statement, PageRows { bytes: response.bytes, has_more: response.rest.is_some() }))
+    }
+
+    /// Selects the records of a page, and all older ones, in no order.
     fn statement(&self, request: PageRequest) -> Statement {
         let mut parameters = self.parameters.clone();
         // A page continues after a position, which is unique because it includes the sequence and the collector. The
@@ -269,11 +320,10 @@ impl Pages {
             format!("time <= {time} AND (time < {time} OR (sequence, collector) < ({sequence}, {collector}))")
         });
         let sql = format!(
-            "SELECT {} FROM {} WHERE {} ORDER BY time DESC, sequence DESC, collector DESC LIMIT {}",
+            "SELECT {} FROM {} WHERE {}",
             Vec::from_iter(read_columns(self.records.signal).map(|(name, ..)| name)).join(", "),
             self.records.table(),
             all_of([self.condition.clone()].into_iter().chain(is_before)),
-            parameters.number("UInt64", request.records_max),
         );
         Statement { sql, parameters }
     }

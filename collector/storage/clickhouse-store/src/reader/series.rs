@@ -11,7 +11,7 @@ use super::{ClickHouseStore, View};
 use crate::client::Shards;
 use crate::commits::CommittedRun;
 use crate::condition::all_of;
-use crate::limits::{LOOKUP_BYTES_MAX, SERIES_BYTES_MAX, SERIES_TIMEOUT};
+use crate::limits::{LOOKUP_BYTES_MAX, MISSES_MAX, SERIES_BYTES_MAX, SERIES_TIMEOUT};
 use crate::row_binary::RowReader;
 use crate::sample_detail::read_labels;
 use crate::sample_insert::{EXEMPLAR, FLOAT, HISTOGRAM, HOUR_MS, series_id};
@@ -28,8 +28,9 @@ use parking_lot::Mutex;
 use record_store::{FetchError, FetchWatch};
 use samples::{Load, SampleScope};
 use std::collections::{BTreeSet, HashMap};
+use std::ops::RangeInclusive;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 /// The series of one tenant at one moment.
@@ -38,6 +39,16 @@ struct Series {
     view: View,
     /// The samples that were loaded, the most recently used last.
     loads: Mutex<Vec<Load>>,
+    /// How many selections have found no series.
+    misses: AtomicUsize,
+    /// The names of all metrics in some hours, once there were many of those.
+    names: Mutex<Option<MetricNames>>,
+}
+
+#[derive(Debug)]
+struct MetricNames {
+    hours: RangeInclusive<i64>,
+    all: Vec<Box<str>>,
 }
 
 /// Ends the wait for ClickHouse when a query of series must stop.
@@ -60,7 +71,12 @@ impl FetchWatch for StopWatcher<'_> {
 
 impl ExternalSeriesStore for ClickHouseStore {
     fn series(&self, tenant: TenantId) -> Arc<dyn ExternalSeries> {
-        Arc::new(Series { view: self.view(Telemetry::Metrics, tenant), loads: Mutex::default() })
+        Arc::new(Series {
+            view: self.view(Telemetry::Metrics, tenant),
+            loads: Mutex::default(),
+            misses: 0.into(),
+            names: Mutex::default(),
+        })
     }
 }
 
@@ -75,7 +91,13 @@ impl ExternalSeries for Series {
         kinds: RowKinds,
         watch: &dyn QueryWatch,
     ) -> Result<Vec<LabelSet>, SeriesFetchError> {
-        self.listed(selection, kinds, watch)?.map_or(Ok(Vec::new()), |listed| self.labels(listed, watch))
+        if self.misses.load(Ordering::Relaxed) >= MISSES_MAX && !self.may_name_a_metric(selection, watch)? {
+            return Ok(Vec::new());
+        }
+        let Some(listed) = self.listed(selection, kinds, watch)? else { return Ok(Vec::new()) };
+        let found = self.labels(listed, watch)?;
+        self.misses.fetch_add(found.is_empty().into(), Ordering::Relaxed);
+        Ok(found)
     }
 
     fn distinct(
@@ -132,6 +154,39 @@ impl Series {
         let range = TimeRange { start: Timestamp(first_ms), end: Timestamp(last_ms.saturating_add(1)) };
         let runs = Vec::from_iter(self.view.runs.iter().filter(|run| !run.times.intersect(range).is_empty()).copied());
         super::covering(runs.iter()).map(|times| (runs, times.intersect(range)))
+    }
+
+    /// False if no metric of a selection's hours has a name that it accepts.
+    fn may_name_a_metric(&self, selection: &SeriesSelection, watch: &dyn QueryWatch) -> Result<bool, SeriesFetchError> {
+        let Some(matcher) = selection.matchers.iter().find(|matcher| &*matcher.name == NAME_LABEL) else {
+            return Ok(true);
+        };
+        let [first, last] = [selection.first_ms, selection.last_ms].map(|time_ms| time_ms.div_euclid(HOUR_MS));
+        // The lock is not held meanwhile, because the watch may park this thread.
+        let known = self.names.lock().take();
+        let names = match known {
+            Some(names) if names.hours.contains(&first) && names.hours.contains(&last) => names,
+            Some(_) | None => self.list_names(first..=last, watch)?,
+        };
+        let mut is_named = false;
+        for name in &names.all {
+            is_named = is_named || matcher.matches_reporting(name, &|work| watch.worked(work))?;
+        }
+        *self.names.lock() = Some(names);
+        Ok(is_named)
+    }
+
+    fn list_names(&self, hours: RangeInclusive<i64>, watch: &dyn QueryWatch) -> Result<MetricNames, SeriesFetchError> {
+        let mut parameters = Parameters::default();
+        let source = format!(
+            "FROM {} WHERE tenant = {} AND hour BETWEEN {} AND {}",
+            self.view.client().table("series"),
+            parameters.text(&self.view.tenant),
+            parameters.number("Int64", hours.start()),
+            parameters.number("Int64", hours.end())
+        );
+        let all = self.texts(Some(NAME_LABEL), &ListedSeries { source, parameters, unchecked: Vec::new() }, watch)?;
+        Ok(MetricNames { hours, all })
     }
 
     /// The condition for the rows of `samples` that count.

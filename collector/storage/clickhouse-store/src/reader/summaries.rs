@@ -2,9 +2,10 @@
 //!
 //! Start at [`summarize`].
 
-use super::counts::bucket_start;
+use super::counts::{bucket_start, counts_by};
 use super::plan::{NANOS, Plan, slot_number};
 use super::records::Pages;
+use super::rollups::{CountSources, RolledUp, Rollup, RollupRequest};
 use crate::condition::{Translator, UNREADABLE_KIND, all_of, not};
 use crate::limits::{EXACT_VALUES_MAX, SUMMARY_ROW_BYTES_MAX};
 use crate::row_binary::RowReader;
@@ -37,18 +38,59 @@ pub(super) fn summarize(
     watch: &dyn FetchWatch,
     take: TakeSummaries<'_>,
 ) -> Result<Option<Box<dyn ExternalPages>>, FetchError> {
-    let view = &pages.records.view;
-    let signal = pages.records.signal;
+    let wanted = RollupRequest { candidates: candidates(request), fields: &request.fields, slots };
+    let mut sources = CountSources::new(pages, wanted, evaluate, watch);
     let (plan, parameters) =
-        pages.translating(evaluate, watch, |translator| SummaryPlan::new(pages, request, translator));
+        sources.records.translating(evaluate, watch, |translator| SummaryPlan::new(&sources, request, translator));
     let plan = plan.ok_or(FetchError::Unsupported)?;
-    let statement = plan.statement(&pages.and(all_of(plan.groups.exact.clone()), parameters.clone()), slots);
-    if !statement.fits() {
+    sources.restrict(all_of(plan.groups.exact.clone()), parameters.clone());
+    let mut statements = vec![plan.statement(&sources.records, None, slots)];
+    statements
+        .extend(sources.rolled_up.iter().map(|rolled_up| plan.statement(&sources.records, Some(rolled_up), slots)));
+    if !statements.iter().all(Statement::fits) {
         return Err(FetchError::TooLarge);
     }
+    let mut has_rest = false;
+    for statement in &statements {
+        has_rest |= fetch_groups(pages, &plan, statement, evaluate, watch, take)?;
+    }
+    if !has_rest {
+        return Ok(None);
+    }
+    let are_readable = plan.numbers.iter().map(|(_, sql)| format!("tupleElement({sql}, 1) != {UNREADABLE_KIND}"));
+    let is_summarized = all_of(are_readable.chain([plan.groups.is_sure_record()]));
+    Ok(Some(Box::new(pages.and(not(&is_summarized), parameters))))
+}
+
+/// The rollups that have what a request needs, apart from its fields.
+fn candidates(request: &SummaryRequest) -> &'static [Rollup] {
+    let has_measures = request.measures.iter().all(|measure| rolled_up_aggregate(measure).is_some());
+    if !has_measures || request.separates_roots || !request.json_labels.is_empty() {
+        &[]
+    } else if request.wants_slowest {
+        if request.ignores_literals { &[Rollup::Statements] } else { &[] }
+    } else if request.measures.is_empty() {
+        &[Rollup::Streams, Rollup::Operations]
+    } else {
+        &[Rollup::Operations]
+    }
+}
+
+/// Passes the groups of a statement to `take`. Returns whether it has left any records to the scan.
+fn fetch_groups(
+    pages: &Pages,
+    plan: &SummaryPlan<'_>,
+    statement: &Statement,
+    evaluate: RecordPredicate<'_>,
+    watch: &dyn FetchWatch,
+    take: TakeSummaries<'_>,
+) -> Result<bool, FetchError> {
+    let view = &pages.records.view;
+    let signal = pages.records.signal;
+    let request = plan.request;
     let evaluated = Filter::And(plan.groups.evaluated.clone());
     let mut has_rest = false;
-    view.fetch_portions(&statement, SUMMARY_ROW_BYTES_MAX, watch, |input| {
+    view.fetch_portions(statement, SUMMARY_ROW_BYTES_MAX, watch, |input| {
         let mut read = input.whole_rows(|row| Some((Row::read(row, signal)?, read_summary(row, &request.measures)?)));
         let count = read.len();
         read.retain(|(_, summary)| summary.records > 0);
@@ -72,24 +114,26 @@ pub(super) fn summarize(
         }
         Ok(count)
     })?;
-    if !has_rest {
-        return Ok(None);
-    }
-    let are_readable = plan.numbers.iter().map(|(_, sql)| format!("tupleElement({sql}, 1) != {UNREADABLE_KIND}"));
-    let is_summarized = all_of(are_readable.chain([plan.groups.is_sure_record()]));
-    Ok(Some(Box::new(pages.and(not(&is_summarized), parameters))))
+    Ok(has_rest)
 }
 
 impl<'a> SummaryPlan<'a> {
-    fn new(pages: &Pages, request: &'a SummaryRequest, translator: &mut Translator<'_>) -> Option<SummaryPlan<'a>> {
+    fn new(
+        sources: &CountSources,
+        request: &'a SummaryRequest,
+        translator: &mut Translator<'_>,
+    ) -> Option<SummaryPlan<'a>> {
         let fields = Vec::from_iter(request.fields.iter().filter(|field| **field != Field::TraceId).cloned());
-        let mut groups = Plan::new(pages, &fields, translator)?;
+        let mut groups = Plan::new(sources, &fields, translator)?;
         if fields.len() < request.fields.len() {
             groups.columns.insert("trace_id");
         }
         // It tells a derived status from one that was sent, and likewise for attributes.
-        if pages.records.signal == Signal::Spans && fields.contains(&Field::Record(RecordField::Status)) {
+        if sources.records.records.signal == Signal::Spans && fields.contains(&Field::Record(RecordField::Status)) {
             groups.columns.insert("added_attributes");
+        }
+        if request.ignores_literals {
+            groups.ignore_literals(&mut translator.parameters);
         }
         for label in &request.json_labels {
             groups.add_json_label(label, &mut translator.parameters)?;
@@ -103,16 +147,27 @@ impl<'a> SummaryPlan<'a> {
         Some(SummaryPlan { request, groups, numbers })
     }
 
-    /// One row for each group and slot: a record, and then what [`read_summary`] reads.
-    fn statement(&self, pages: &Pages, slots: &TimeSlots) -> Statement {
+    /// One row for each group and slot: a record, and then what [`read_summary`] reads. It aggregates the rollup if one is given, and else the records.
+    fn statement(&self, pages: &Pages, rolled_up: Option<&RolledUp>, slots: &TimeSlots) -> Statement {
         let mut parameters = pages.parameters.clone();
+        let [rows, totals, slowest] = match rolled_up {
+            Some(rolled_up) => [
+                rolled_up.rows(rolled_up.rollup, &mut parameters),
+                "max(last_nanos) AS last_time, sum(record_count) AS records".to_owned(),
+                "max(slowest_span.1) AS longest, argMax((slowest_span.2, slowest_span.3), slowest_span.1) AS slowest"
+                    .to_owned(),
+            ],
+            None => [
+                format!("FROM {} WHERE {}", pages.records.table(), pages.condition),
+                format!("max({NANOS}) AS last_time, count() AS records"),
+                format!("max(duration) AS longest, argMax(({NANOS}, trace_id), duration) AS slowest"),
+            ],
+        };
         let mut keys = vec![self.groups.key_names(), "slot".to_owned()];
         let mut selected = vec![
             self.groups.key_expressions(),
             format!("{} AS slot", slot_number(slots, &mut parameters)),
-            format!(
-                "any(stream) AS any_stream, min({NANOS}) AS first_time, max({NANOS}) AS last_time, count() AS records"
-            ),
+            format!("any(stream) AS any_stream, min({NANOS}) AS first_time, {totals}"),
         ];
         let mut is_sure = vec![self.groups.is_sure_group()];
         for (index, (_, sql)) in self.numbers.iter().enumerate() {
@@ -125,23 +180,24 @@ impl<'a> SummaryPlan<'a> {
             keys.push("empty(parent_span_id)".to_owned());
         }
         if self.request.wants_slowest {
-            selected.push(format!("max(duration) AS longest, argMax(({NANOS}, trace_id), duration) AS slowest"));
+            selected.push(slowest);
         }
         let mut results =
             Vec::from_iter(read_columns(pages.records.signal).map(|(name, kind, _)| self.value(name, kind)));
         results.push(format!("first_time, last_time, toUInt64(if({}, records, 0))", all_of(is_sure)));
         for (position, measure) in self.request.measures.iter().enumerate() {
             let index = self.numbers.iter().position(|(field, _)| **field == measure.field).expect("it was listed");
-            let sql = aggregate(measure, &format!("number{index}.2"), &mut parameters);
+            let sql = match rolled_up {
+                Some(_) => rolled_up_aggregate(measure).expect("the rollup was chosen for its measures").to_owned(),
+                None => aggregate(measure, &format!("number{index}.2"), &mut parameters),
+            };
             selected.push(format!("{sql} AS measure{position}"));
             results.push(format!("toUInt8(kind{index}), measure{position}"));
         }
         let sql = format!(
-            "SELECT {} FROM (SELECT {} FROM {} WHERE {} GROUP BY {})",
+            "SELECT {} FROM (SELECT {} {rows} GROUP BY {})",
             results.join(", "),
             selected.join(", "),
-            pages.records.table(),
-            pages.condition,
             keys.join(", ")
         );
         Statement { sql, parameters }
@@ -180,7 +236,7 @@ fn aggregate(measure: &Measure, number: &str, parameters: &mut Parameters) -> St
             let key = format!("bitShiftRight(reinterpretAsUInt64({number}) + {half}, {DROPPED_BITS})");
             format!(
                 "(if(count() <= {EXACT_VALUES_MAX}, groupArray({EXACT_VALUES_MAX})({number}), []), \
-                 if(count() <= {EXACT_VALUES_MAX}, ([], []), {}), min({number}), max({number}))",
+                 if(count() <= {EXACT_VALUES_MAX}, map(), {}), min({number}), max({number}))",
                 counts_by(&key)
             )
         }
@@ -195,9 +251,16 @@ fn scaled_fraction(number: &str) -> String {
     format!("(({number} - trunc({number})) * {})", 1_u64 << SUM_PIECE_BITS)
 }
 
-/// The SQL for two lists: the values of an integer, and their numbers of rows.
-fn counts_by(key: &str) -> String {
-    format!("sumMap([toInt64({key})], [toUInt64(1)])")
+/// Like [`aggregate`], over the rows of a rollup; `None` if they lack the measure.
+fn rolled_up_aggregate(measure: &Measure) -> Option<&'static str> {
+    if measure.field != DURATION {
+        return None;
+    }
+    match measure.aggregation {
+        Aggregation::Sum => Some("(sum(duration_sum), toInt128(0), toInt128(0))"),
+        Aggregation::DurationBuckets => Some("sumMap(buckets)"),
+        Aggregation::Extremes | Aggregation::Values | Aggregation::Classes(_) => None,
+    }
 }
 
 fn read_summary(row: &mut RowReader<'_>, measures: &[Measure]) -> Option<GroupSummary> {
@@ -235,7 +298,5 @@ fn read_numbers(row: &mut RowReader<'_>, aggregation: &Aggregation) -> Option<Nu
 }
 
 fn read_counts(row: &mut RowReader<'_>, decode: fn(i64) -> f64) -> Option<Vec<(f64, u64)>> {
-    let keys = row.list(RowReader::i64)?;
-    let counts = row.list(RowReader::u64)?;
-    Some(keys.into_iter().map(decode).zip(counts).collect())
+    row.list(|row| Some((decode(row.i64()?), row.u64()?)))
 }

@@ -27,7 +27,7 @@ pub mod role {
     /// It is a consumer with links.
     pub const LINKED: u8 = 16;
     /// It is a call that no span can answer.
-    pub(super) const UNANSWERED: u8 = 32;
+    pub const UNANSWERED: u8 = 32;
     /// It would be a child, but names no other span.
     pub(super) const ORPHAN: u8 = 64;
 }
@@ -57,6 +57,8 @@ pub struct SpanMarks<'a> {
 pub enum Membership {
     /// The family has its key. Only a span that was sent twice makes a second one.
     Parent,
+    /// The family has its key, and it was counted with an earlier child. It is ignored beside a [`Membership::Parent`].
+    AnsweredParent,
     /// It names that key as its parent.
     Child,
     /// It names that key in a link.
@@ -152,16 +154,22 @@ impl Calls {
     /// Adds the links of families. `numbers` has the class for each number in their members.
     pub fn add_family(&mut self, family: &Family, numbers: &[u32], classes: &Classes) {
         let traced = traced(|calls| {
+            let mut answered = None;
             for (index, (class, position)) in (0..).zip(&family.members) {
                 let span = |nanos, reference| OpenSpan { key: 0, nanos, class: numbers[*class], reference };
                 match position {
                     Membership::Parent => calls.parents.push(span(PARENT_SYMBOL, Reference::Parent)),
+                    Membership::AnsweredParent => answered = Some(span(PARENT_SYMBOL, Reference::Parent)),
                     Membership::Child => calls.children.push(span(index, Reference::Parent)),
                     Membership::Linked => calls.children.push(span(index, Reference::Link)),
                     Membership::ChildBesideLinks => calls.children.push(span(index, Reference::ParentBesideLinks)),
                 }
             }
-            ChildrenByParent::begin(calls, classes).finish(classes);
+            let mut pairing = ChildrenByParent::begin(calls, classes);
+            if let Some(parent) = answered {
+                pairing.offer_answered(parent, classes);
+            }
+            pairing.finish(classes);
         });
         let mut links: Vec<Vec<Link>> = vec![Vec::new(); 2 * family.members.len()];
         for (link, symbol) in traced {
@@ -172,7 +180,10 @@ impl Calls {
                 }
                 _ => usize::try_from(symbol).ok(),
             };
-            links[index.expect("a symbol is that of a member")].push(link);
+            // An answered parent has no duration, so a late child that is no retry cannot be counted.
+            if let Some(index) = index {
+                links[index].push(link);
+            }
         }
         for (index, nanos, spans) in &family.durations {
             for link in links.get(*index).into_iter().flatten() {

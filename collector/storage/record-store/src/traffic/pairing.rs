@@ -73,6 +73,11 @@ impl<'a> ChildrenByParent<'a> {
         })
     }
 
+    /// Pairs a parent that was counted with an earlier child.
+    pub(super) fn offer_answered(&mut self, parent: OpenSpan, classes: &Classes) {
+        self.offer(parent, true, classes);
+    }
+
     /// Counts the children that have no parent.
     pub fn finish(self, classes: &Classes) {
         for (child, _) in self.children.iter().zip(&self.is_paired).filter(|(_, is_paired)| !**is_paired) {
