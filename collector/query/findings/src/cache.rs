@@ -5,7 +5,8 @@
 //!
 //! Always true:
 //! - a result is the same with and without the cache;
-//! - a snapshot with deleted, damaged or missing records, or with records in a database, does not use it;
+//! - a snapshot with deleted, damaged or missing records does not use it. Of records in a database it keeps only the whole
+//!   results of [`crate::recent`], which expire by their age;
 //! - its memory is reserved. When that is used up, the least recently used entries are evicted, but never those of the running
 //!   search: each search reads in the same order, so it would always evict what the next one needs first.
 //!
@@ -232,6 +233,13 @@ pub(crate) fn stable_start(start: Timestamp, step: Duration) -> Timestamp {
 pub(crate) fn is_cacheable(snapshot: &Snapshot) -> bool {
     let is_whole = snapshot.quarantined().is_empty() && !snapshot.is_replaying() && !snapshot.has_external();
     is_whole && matches!(snapshot.collectors(), [only] if only.hidden.is_empty())
+}
+
+/// How many records a snapshot has; `None` if some are in a database.
+pub(crate) fn local_records(snapshot: &Snapshot) -> Option<u64> {
+    let sealed: u64 = snapshot.parts().iter().map(|part| part.entry().records).sum();
+    let in_memory: usize = snapshot.batches().iter().map(|batch| batch.len()).sum();
+    (!snapshot.has_external()).then_some(sealed + in_memory as u64)
 }
 
 /// Estimates the memory of a record, without its stream, which it shares.

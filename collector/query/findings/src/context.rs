@@ -25,7 +25,7 @@ pub(crate) const QUIET_CASES: u32 = 8;
 /// Exporters deliver within this time, so an episode that ended no earlier may well go on.
 const CURRENT: Duration = Duration::from_secs(30);
 
-/// Up to this many sealed records may be read one by one, which allows cells of seconds in a store's first hour.
+/// Up to this many records may be read one by one, which allows cells of seconds in a store's first hour.
 pub(crate) const READ_RECORDS_MAX: u64 = 300_000;
 
 /// A search for records covers the time of about this many spans. For a quiet service it would otherwise read them all.

@@ -2,6 +2,7 @@
 //!
 //! Start at [`check`].
 
+use crate::cache::local_records;
 use crate::context::{FindingsContext, READ_RECORDS_MAX};
 use crate::evidence::Evidence;
 use crate::fault::{DetailKind, Fault};
@@ -21,10 +22,10 @@ use crate::{
     tracked, waits,
 };
 use basics::Timestamp;
-use executor::{QueryError, QueryGuard};
+use executor::{HistogramRequest, QueryError, QueryGuard};
 use insights::compared_from;
 use insights::grid::Grid;
-use model::TimeRange;
+use model::{Filter, TimeRange, TimeStep};
 use record_store::Snapshot;
 use std::time::Duration;
 
@@ -54,8 +55,7 @@ pub(crate) fn check(
     let known_until =
         if is_live { range.end } else { sources.newest().max(known_from).max(range.start).min(range.end) };
     let known = TimeRange { start: known_from, end: known_until };
-    let is_large = sealed_records(logs, known) + sealed_records(spans, known) > READ_RECORDS_MAX;
-    let grid = if is_large { Grid::over_summaries(known) } else { Grid::over(known) };
+    let grid = choose_grid([logs, spans], known, guard)?;
     let mut context =
         FindingsContext { compared_from, cache: sources.cache, ..FindingsContext::new(guard, request, grid) };
     // This scan must come first: it also sets the service names that all detectors use.
@@ -228,8 +228,22 @@ pub(crate) fn name(found: &mut [RelatedFinding]) {
     }
 }
 
-/// The records in the parts that overlap a range.
-fn sealed_records(snapshot: &Snapshot, range: TimeRange) -> u64 {
-    let parts = snapshot.parts().iter().filter(|part| !part.time_range().intersect(range).is_empty());
-    parts.map(|part| part.entry().records).sum()
+/// Few records get cells of seconds. The choice must not depend on where they are stored, or findings would change at a seal.
+fn choose_grid(snapshots: [&Snapshot; 2], range: TimeRange, guard: &QueryGuard) -> Result<Grid, QueryError> {
+    let fine = Grid::over(range);
+    let coarse = Grid::over_summaries(range);
+    let upper_bound: Option<u64> = snapshots.into_iter().map(local_records).sum();
+    if fine == coarse || range.is_empty() || upper_bound.is_some_and(|records| records <= READ_RECORDS_MAX) {
+        return Ok(fine);
+    }
+    let request = HistogramRequest { filter: Filter::All, range, bucket: TimeStep::utc(Duration::from_secs(86_400)) };
+    let mut records = 0;
+    for snapshot in snapshots {
+        let counts = executor::histogram(&snapshot.in_environment(None), &request, guard)?;
+        records += counts.buckets.iter().map(|bucket| bucket.count).sum::<u64>();
+        if records > READ_RECORDS_MAX {
+            return Ok(coarse);
+        }
+    }
+    Ok(fine)
 }

@@ -29,7 +29,7 @@ use insights::grid::{CELLS, Grid};
 use model::{Filter, Signal, SpanKind, TimeRange, TraceId};
 use record_store::Snapshot;
 use record_store::traffic::{Classes, SpanClass};
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
 /// Up to this many spans are all read. Two log records count as one span.
@@ -69,7 +69,7 @@ const NONE: u32 = u32::MAX;
 pub(crate) struct Sample {
     pub(crate) spans: Vec<SampledSpan>,
     pub(crate) lines: Vec<SampledLine>,
-    /// The text of one line for each [`SampledLine::statement`].
+    /// For each [`SampledLine::statement`], the first of its texts in alphabetical order, which is the same on every store.
     pub(crate) statements: HashMap<u64, Box<str>, TextHash>,
     /// The instances that have sent the spans.
     pub(crate) instances: HashMap<u64, Instance>,
@@ -293,14 +293,16 @@ impl Sample {
                 }
             }
         }
-        for class in (0..).take(self.classes.len()).skip(self.of_class.len()) {
-            let operation = Operation::new(&self.classes[class], &context.names);
-            let next = self.operations.len();
-            self.of_class.push(*self.numbers.entry(operation.clone()).or_insert(next));
-            if self.numbers.len() > next {
-                self.operations.push(operation);
+        let classes = (0..).take(self.classes.len()).skip(self.of_class.len());
+        let operations = Vec::from_iter(classes.map(|class| Operation::new(&self.classes[class], &context.names)));
+        // Their numbers break ties, so they must not depend on the order in which a store delivers spans.
+        for operation in BTreeSet::from_iter(&operations) {
+            if !self.numbers.contains_key(operation) {
+                self.numbers.insert(operation.clone(), self.operations.len());
+                self.operations.push(operation.clone());
             }
         }
+        self.of_class.extend(operations.iter().map(|operation| self.numbers[operation]));
         Ok(true)
     }
 

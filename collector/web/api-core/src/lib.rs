@@ -13,6 +13,7 @@ pub mod advice;
 pub mod changes;
 pub mod cursor;
 pub mod json;
+pub mod keyed_locks;
 pub mod limits;
 pub mod missing;
 pub mod other_collectors;

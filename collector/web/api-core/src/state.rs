@@ -2,6 +2,7 @@
 //!
 //! A family of routes that needs more takes it as a further `State`, through axum's `FromRef`.
 
+use crate::keyed_locks::KeyedLocks;
 use crate::limits::{
     DISK_CHANGES_MAX, EXPORTS_MAX, EXPORTS_PER_TENANT_MAX, TAIL_CLIENTS_MAX, TAIL_CLIENTS_PER_TENANT_MAX,
 };
@@ -71,6 +72,8 @@ pub struct QueryState {
     pub stop: Shutdown,
     /// One slot for each export that is being read.
     pub exports: Arc<Slots>,
+    /// Held by the searches for findings that are running on ClickHouse.
+    pub findings_locks: Arc<KeyedLocks>,
     pub(crate) tails: Arc<Slots>,
     pub(crate) disk_changes: Arc<Slots>,
 }
@@ -96,6 +99,7 @@ impl QueryState {
             clock,
             missing: Arc::default(),
             other_collectors: None,
+            findings_locks: Arc::default(),
             stop: Shutdown::new(),
             exports: Arc::new(Slots::new(EXPORTS_MAX, EXPORTS_PER_TENANT_MAX)),
             tails: Arc::new(Slots::new(TAIL_CLIENTS_MAX, TAIL_CLIENTS_PER_TENANT_MAX)),

@@ -14,6 +14,9 @@ use std::borrow::Cow;
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Alerting<'a, D = Value, M = Value, H = Value> {
     pub counts: AlertingCounts,
+    /// How many incidents are open in the requested environment, or in all. Other parameters do not apply.
+    #[serde(default)]
+    pub open_incidents: usize,
     /// Firing, then pending, then silenced alerts; oldest first within each state.
     pub alerts: Vec<ShownAlert<'a, D>>,
     /// Alerting rules, and recording rules that fail.

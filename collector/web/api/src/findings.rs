@@ -29,6 +29,7 @@ use service::openapi::{Example, Operation};
 use service::telemetry::AUDIT_TARGET;
 use service::{ApiError, Scope};
 use std::sync::Arc;
+use std::time::Duration;
 
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -43,6 +44,8 @@ struct FindingsParams {
     explain: Option<String>,
 }
 
+/// A request waits this long for a similar one, and then runs beside it.
+const SIMILAR_WAIT_MAX: Duration = Duration::from_secs(30);
 const EXAMPLE: Example = Example::new("nothing", "/api/v1/findings?since=1h", include_str!("examples/findings.json"));
 
 pub(crate) fn declare<S: Clone + Send + Sync + 'static>(routes: &mut Routes<S>)
@@ -93,12 +96,30 @@ async fn by_get(
     access: Access,
     params: Params<FindingsParams>,
 ) -> Result<BufferedResponse, ApiError> {
+    let params = given(params)?;
+    let _lock = match sharing_key(&state, &access, &params) {
+        Some(key) => state.findings_locks.lock(key, SIMILAR_WAIT_MAX).await,
+        None => None,
+    };
     let known = KnownFindings {
         file,
         tracked: book.incidents.for_tenant(access.tenant()),
         cache: Some(book.findings_cache.clone()),
     };
-    state.run_query(&access, "findings", given(params)?, move |ctx, params| find(ctx, &known, params)).await
+    state.run_query(&access, "findings", params, move |ctx, params| find(ctx, &known, params)).await
+}
+
+/// Equal for the requests that may share a result. `None` on the embedded store, where they share their reads.
+fn sharing_key(state: &QueryState, access: &Access, params: &FindingsParams) -> Option<String> {
+    state.other_collectors.as_ref()?;
+    if params.explain.is_some() || !state.missing.within(TimeRange::ALL).is_empty() {
+        return None;
+    }
+    let present = state.present(params.time.tz.as_deref()).ok()?;
+    let range = closed(params.time.range(present).ok()?, params.time.end.is_some(), present.now);
+    let minutes = (range.end.since(range.start).as_secs() + 30) / 60;
+    let minutes_ago = present.now.since(range.end).as_secs() / 60;
+    Some(format!("{} {:?} {minutes} {minutes_ago} {:?}", access.tenant(), access.environment(), params.limit))
 }
 
 /// The findings that were made earlier.
@@ -106,7 +127,7 @@ pub(crate) struct KnownFindings {
     /// If an incident file is open, only its findings count.
     pub(crate) file: Option<Arc<IncidentFile>>,
     pub(crate) tracked: Vec<TrackedIncident>,
-    /// With it, the result may be a few seconds old.
+    /// With it, the result may be a few seconds old, and on ClickHouse a minute.
     pub(crate) cache: Option<Arc<FindingsCache>>,
 }
 
@@ -136,8 +157,12 @@ pub(crate) fn respond(
     let [logs, spans] = state.snapshots(ctx.tenant);
     let metrics = ctx.tenant.map(|tenant| state.metrics.history.snapshot(tenant));
     let metrics = metrics.as_ref().map(|metrics| metrics as &dyn model::SeriesSource);
-    // An explanation is about all that a search has to read.
-    let cache = if is_explained { None } else { known.cache.as_ref().zip(ctx.tenant) };
+    // An explanation is about all that a search has to read. A result must not outlast the notice that it lacks a collector.
+    let cache = if is_explained || !state.missing.within(range).is_empty() {
+        None
+    } else {
+        known.cache.as_ref().zip(ctx.tenant)
+    };
     let cache = cache.map(|(cache, tenant)| cache.for_tenant(tenant, state.clock.now()));
     let sources = FindingsSources { metrics, cache, tracked: &known.tracked, ..FindingsSources::new(&logs, &spans) };
     let recent = findings::recent_findings(sources, &request, ctx.guard)?;

@@ -10,7 +10,6 @@ use model::{Field, Filter, Level, Severity, TimeRange, Value};
 use record_store::Snapshot;
 use record_store::traffic::pairing_key;
 use std::collections::HashMap;
-use std::collections::hash_map::Entry;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use text_index::Splitter;
 
@@ -65,10 +64,20 @@ pub(super) fn add(
         sample.memory.push(memory);
         for read in readers.iter() {
             sample.lines.extend(&read.lines);
-            sample.statements.extend(read.statements.clone());
+            for (statement, text) in &read.statements {
+                keep_first(&mut sample.statements, *statement, text);
+            }
         }
     }
     Ok(true)
+}
+
+/// Keeps the text of a statement that comes first in alphabetical order.
+fn keep_first(statements: &mut HashMap<u64, Box<str>, TextHash>, statement: u64, text: &str) {
+    let kept = statements.entry(statement).or_insert_with(|| text.into());
+    if *text < **kept {
+        *kept = text.into();
+    }
 }
 
 fn memory_bytes(readers: &[Reader]) -> u64 {
@@ -112,10 +121,10 @@ impl Accumulator for Reader {
             let message = messages.value(row);
             let beginning = &message[..message.floor_char_boundary(BEGINNING_BYTES)];
             let statement = log_statement_id(beginning, source_lines.values(row).next().map(|(_, line)| line));
-            if let Entry::Vacant(unknown) = self.statements.entry(statement) {
+            if !self.statements.contains_key(&statement) {
                 held.take(2 * ENTRY_BYTES + BEGINNING_BYTES as u64)?;
-                unknown.insert(beginning.into());
             }
+            keep_first(&mut self.statements, statement, beginning);
             let is_trouble = Severity(severities[row]).level() >= Some(Level::Warn);
             let trouble =
                 is_trouble.then(|| shape_key(self.splitter.split(&message).map_or(&message, |split| split.shape)));

@@ -224,7 +224,13 @@ fn respond(
         }
     }
     let problems = book.silences.damage().into_iter().chain(saved.as_ref().err().cloned());
+    let mut incidents = book.incidents.for_tenant(tenant);
+    incidents.retain(|incident| {
+        let environments = incident.environment.as_ref().zip(ctx.state.environment.as_ref());
+        incident.closed.is_none() && environments.is_none_or(|(own, wanted)| own == wanted)
+    });
     ctx.json(&Alerting {
+        open_incidents: incidents.len(),
         counts,
         alerts,
         rules,

@@ -2974,6 +2974,12 @@ export interface components {
             counts: components["schemas"]["AlertingCounts"];
             /** @description Whether the caller has the scope `alerts`. */
             may_change: boolean;
+            /**
+             * Format: uint
+             * @description How many incidents are open in the requested environment, or in all. Other parameters do not apply.
+             * @default 0
+             */
+            open_incidents: number;
             /** @description Unreadable files of silences or saved rules, and rule files that differ between collectors, each with a remedy. */
             problems: string[];
             receivers: components["schemas"]["ReceiverHealth"][];

@@ -43,6 +43,11 @@ export function useFiringCount(): number | undefined {
   return useBrief(0)?.counts.firing;
 }
 
+/** How many incidents the watcher has open; undefined until that is known. */
+export function useOpenIncidentCount(): number | undefined {
+  return useBrief(0)?.open_incidents;
+}
+
 /** The oldest come first, since the first to begin is mostly the cause. */
 export function Alerts({ service }: { service?: string }) {
   const brief = useBrief(SHOWN, service);

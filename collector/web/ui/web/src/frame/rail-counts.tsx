@@ -1,8 +1,8 @@
 // What the rail loads by itself: how many incidents go on, how many alerts fire, and the saved views. It waits until the page has had its turn.
 import { useEffect, useState } from 'preact/hooks';
 import { environment } from '../api/client';
-import { present } from './file';
-import { useFiringCount } from '../components/alerts';
+import { isFile, present } from './file';
+import { useFiringCount, useOpenIncidentCount } from '../components/alerts';
 import { findings, goingOn } from '../lib/findings';
 import { useLoad } from './load';
 import { language, plural, texts } from './texts';
@@ -20,7 +20,7 @@ const text = texts({
 });
 
 const WAIT_MS = 2500;
-/** Incidents are counted again when their count is this old. Pages that load findings keep it fresh. */
+/** The count from the findings of a page is shown for this long. Then that of the watcher is, which costs no search. */
 const FRESH_MS = 60_000;
 const HOUR_MS = 3_600_000;
 const VIEWS_SHOWN = 6;
@@ -45,17 +45,12 @@ function Count({ of, label }: { of: number | undefined; label: (count: number) =
 }
 
 export function IncidentCount() {
-  const [round, setRound] = useState(0);
-  useEffect(() => {
-    const timer = setInterval(() => document.hidden || setRound((before) => before + 1), FRESH_MS);
-    return () => clearInterval(timer);
-  }, []);
+  const open = useOpenIncidentCount();
   const counted = goingOn.value?.environment === environment.value ? goingOn.value : undefined;
-  useLoad(`incidents ${round}`, async (signal) => {
-    const end = present();
-    if (end - (counted?.time ?? 0) > FRESH_MS / 2) await findings({ start: end - HOUR_MS, end }, signal);
-  });
-  return <Count of={counted?.incidents} label={text().incidents} />;
+  // A file has no watcher, and its findings are stored.
+  useLoad(isFile ? 'incidents' : null, (signal) => findings({ start: present() - HOUR_MS, end: present() }, signal));
+  const isFresh = counted !== undefined && present() - counted.time < FRESH_MS;
+  return <Count of={isFresh ? counted.incidents : open} label={text().incidents} />;
 }
 
 export function FiringCount() {

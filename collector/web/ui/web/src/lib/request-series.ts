@@ -25,9 +25,15 @@ export interface Course {
 
 export const within = (range: Range) => ({ ...rangeParams(range), tz: zone() });
 
+/** Both stores count requests by the minute ahead of time. Beyond half an hour, finer buckets would read too many spans. */
+function seriesWidth(range: Range, most: number): string {
+  const step = width(range, most);
+  return range.end - range.start > 1_800_000 && widthMs(step) < 60_000 ? '1m' : step;
+}
+
 /** Loads at most about `most` buckets. With a service, its operations come too. */
 export async function courseOf(range: Range, most: number, signal: AbortSignal, service?: string): Promise<Course> {
-  const step = width(range, most);
+  const step = seriesWidth(range, most);
   const response = await get('/api/v1/services/series', { interval: step, ...within(range), service }, signal);
   const interval = widthMs(step);
   const start = Math.floor(range.start / interval) * interval;
@@ -64,7 +70,7 @@ export async function courseOf(range: Range, most: number, signal: AbortSignal, 
 
 /** Counts the spans that match a query in the buckets of {@link courseOf}. */
 export async function countsOf(q: string, range: Range, most: number, signal: AbortSignal): Promise<number[]> {
-  const step = width(range, most);
+  const step = seriesWidth(range, most);
   const interval = widthMs(step);
   const first = Math.floor(range.start / interval);
   // Buckets begin at multiples of their width since 1970, which a zone would move.

@@ -1,6 +1,6 @@
 // The API calls of the Services page: figures, the graph, time series and findings.
 import type { Range } from '../../frame/range';
-import { courseOf, isSlower, rowsOf, stretches, within, type Series } from '../../lib/request-series';
+import { courseOf, isSlower, rowsOf, stretches, within, type Course, type Series } from '../../lib/request-series';
 import { lasting, type Fault, type Findings } from '../../lib/findings';
 import { readGraph, readServices, tableOfSpans, type Figures, type Graph, type ServiceFigures } from '../../lib/spans';
 
@@ -36,6 +36,15 @@ export async function sketch(range: Range, signal: AbortSignal): Promise<Overvie
   };
 }
 
+/** What an overview needs whatever the findings are. It is drawn without them first, and then with them. */
+const histories = new WeakMap<Overview, [Course, Map<string, string>]>();
+
+async function historyOf(range: Range, drawn: Overview, signal: AbortSignal) {
+  const history = histories.get(drawn) ?? (await Promise.all([courseOf(range, 60, signal), versionsOf(range, signal)]));
+  histories.set(drawn, history);
+  return history;
+}
+
 /** Adds the history to an overview: where a fault began, and the figures since then. */
 export async function overview(
   range: Range,
@@ -45,9 +54,8 @@ export async function overview(
 ): Promise<Overview> {
   const fault = lasting(found?.faults);
   const { shown, earlier } = stretches(range, fault);
-  const [course, current, recent, before, recentGraph] = await Promise.all([
-    courseOf(range, 60, signal),
-    versionsOf(range, signal),
+  const [[course, current], recent, before, recentGraph] = await Promise.all([
+    historyOf(range, drawn, signal),
     fault ? readServices(within(shown), signal) : { services: drawn.services, cut_short: drawn.cutShort },
     readServices(within(earlier), signal),
     fault ? readGraph(within(shown), signal) : drawn.graph,
