@@ -10,6 +10,7 @@ mod operation;
 mod other_servers;
 mod promql_scripts;
 mod pushdown;
+mod rollups;
 mod rules;
 mod same_results;
 

@@ -163,7 +163,7 @@ fn a_collector_keeps_its_earlier_records_and_its_tail_shows_those_of_others() {
     found(&other, "order", 3);
     let mut panels = panel_queries(&repository().join("dashboards/collector.json"));
     panels.retain(|query| query.row == CLICKHOUSE_ROW);
-    assert_eq!(panels.len(), 4);
+    assert_eq!(panels.len(), 5);
     for query in &panels {
         drop(evaluate(&Prometheus::at(first.web, Some("_self")), query));
     }
@@ -219,7 +219,9 @@ fn the_tables_and_the_position_file_of_version_1_are_read() {
             "{query}"
         );
     }
-    assert_eq!(node.sql("SELECT version, revision FROM outrigger.schema_version").unwrap(), "1\t1");
+    eventually("the tables are upgraded", || {
+        node.sql("SELECT version, revision FROM outrigger.schema_version").is_ok_and(|row| row == "1\t2")
+    });
     eventually("the view is shown", || read("/api/v1/views").contains("/ui/logs?q=declined"));
     stopped_cleanly(process);
 

@@ -111,3 +111,25 @@ fn added_columns_and_emptied_tables_are_survived() {
         response["cut_short"].is_string() && response["records"][0].is_object()
     });
 }
+
+#[test]
+fn a_shard_that_refuses_writes_leaves_the_rows_of_one_attempt_on_the_others() {
+    let fleet = Fleet::for_three_shards();
+    let node = &fleet.clickhouse.nodes[1];
+    let process = fleet.start("a");
+    send_numbered(&process, 1);
+    finds(&process, "*", 1);
+    let tables = ["outrigger.logs_local", "outrigger.deleted_local"];
+    for table in tables {
+        node.sql(&format!("ALTER TABLE {table} ADD CONSTRAINT is_full CHECK 0")).unwrap();
+    }
+    send_numbered(&process, 30);
+    let refusals = "SELECT sum(value) >= 6 FROM system.errors WHERE name = 'VIOLATED_CONSTRAINT'";
+    eventually("the collector has tried several times", || node.sql(refusals).unwrap() == "1");
+    let runs = node.sql("SELECT uniqExact(run) FROM outrigger.logs WHERE tenant = 'default'").unwrap();
+    assert_eq!(runs, "1");
+    for table in tables {
+        node.sql(&format!("ALTER TABLE {table} DROP CONSTRAINT is_full")).unwrap();
+    }
+    finds(&process, "*", 31);
+}

@@ -83,6 +83,24 @@ fn a_dead_holder_of_the_rules_is_replaced_by_one_collector_that_keeps_the_silenc
 }
 
 #[test]
+fn with_a_dead_shard_new_alerts_on_metrics_fire_and_none_resolves() {
+    let mut fleet = Fleet::for_three_shards();
+    let (a, from_a) = start_with_webhook(&fleet, "a");
+    send_json(&a, "/v1/metrics", &gauge("queue.length", "early", 17));
+    eventually(&a, "notified", || notified(&from_a) == ["firing early"]);
+    let stored = "SELECT count() FROM outrigger.metrics WHERE MetricName = 'queue_length'";
+    eventually(&a, "stored the sample", || fleet.clickhouse.nodes[0].sql(stored).unwrap() == "1");
+    fleet.clickhouse.nodes[1].kill();
+    for (service, length) in [("early", 3), ("late", 17)] {
+        send_json(&a, "/v1/metrics", &gauge("queue.length", service, length));
+    }
+    eventually(&a, "notified of the new alert", || notified(&from_a).iter().any(|told| told == "firing late"));
+    assert_eq!(firing(&a), 2);
+    fleet.clickhouse.nodes[1].run().unwrap();
+    eventually(&a, "resolved the first alert", || firing(&a) == 1);
+}
+
+#[test]
 fn an_alert_is_notified_once_and_the_other_collector_takes_the_rules_over() {
     let fleet = Fleet::for_one_server();
     let (a, from_a) = start_with_webhook(&fleet, "a");

@@ -1,5 +1,6 @@
 //! The demo's telemetry gives the same responses from three shards as from the embedded store.
 
+use super::operation::with_keys;
 use super::{build_plan, json, three_shards};
 use crate::calls::{gauge, now_ns, resource, send_json, value};
 use crate::demo::run;
@@ -116,7 +117,7 @@ fn the_demo_gives_the_responses_of_the_embedded_store() {
     let cluster = three_shards(dir.path());
     let slow = "  query: { timeout: 5m }\n";
     let [writer, reader] = [("writer", 0), ("reader", 1)].map(|(name, node)| {
-        let mut plan = build_plan(dir.path(), name, cluster.nodes[node].http);
+        let mut plan = with_keys(build_plan(dir.path(), name, cluster.nodes[node].http), "rollup_threshold: 1");
         plan.collector_yaml += slow;
         start_ready(&plan)
     });
@@ -153,6 +154,10 @@ fn the_demo_gives_the_responses_of_the_embedded_store() {
     send_json(&embedded, "/v1/metrics", &gauge("marker", jobs["data"][0].as_str().unwrap(), 1));
     eventually("the reader has all metrics", || value(&reader, None, "marker") == "1");
 
+    eventually("both signals have rollups", || {
+        let sql = "SELECT uniqExact(signal) FROM outrigger.rollup_days WHERE tenant = 'default'";
+        cluster.nodes[0].sql(sql).unwrap() == "2"
+    });
     let differences = REQUESTS.into_iter().filter_map(|(path, query)| {
         let target = format!("{path}{}&start={start}&end={end}", percent_encoded(query));
         let [expected, other] = [&embedded, &reader].map(|process| comparable(json(process.web, &target)));
@@ -204,46 +209,33 @@ fn replay(mut plan: ProcessPlan, start: &str) -> Vec<Value> {
     serde_json::from_slice(&std::fs::read(file).unwrap()).unwrap()
 }
 
-/// What the findings of an incident claim, in their order and without their figures.
-fn claims(incident: &Value) -> Vec<Value> {
-    let mut claims = Vec::new();
-    for (list, fields) in [
-        ("incidents", &["service", "finding", "affects"][..]),
-        ("faults", &["id", "kind", "service", "calls", "caller", "operations", "passed_on_by"]),
-        ("patterns", &["service", "pattern"]),
-    ] {
-        for finding in incident["findings"][list].as_array().unwrap() {
-            claims.push(fields.iter().map(|field| finding[field].clone()).collect());
-        }
+fn comparable_findings(findings: &Value) -> Value {
+    let mut findings = comparable(findings.clone());
+    // This says whether the watcher has looked yet.
+    for incident in findings["incidents"].as_array_mut().unwrap() {
+        incident["is_open"].take();
     }
-    claims
+    findings
 }
 
-// FIXME: The responses should be equal. Today about one finding in six differs in its figures or is missing on one store; see
-// docs/known-issues.md. The embedded store's own figures change at a seal, so the difference cannot be asserted.
 #[test]
-fn the_labelled_incidents_are_named_as_on_the_embedded_store() {
+fn the_labelled_incidents_have_the_findings_of_the_embedded_store() {
     let fleet = super::Fleet::for_three_shards();
     let start = (now().0 / 1_000_000_000 - 200).to_string();
     let embedded = replay(ProcessPlan::in_dir(fleet.dir.path()), &start);
     let shards = replay(fleet.plan("a"), &start);
     assert_eq!([embedded.len(), shards.len()], [rounds(2, 46); 2]);
 
-    let mut claim_count = 0;
-    let mut shared_count = 0;
+    let mut differences = Vec::new();
     for (want, got) in embedded.iter().zip(&shards) {
         let tenant = want["tenant"].as_str().unwrap();
-        assert_eq!(got["place"], want["place"], "{tenant}");
-        let want_claims = claims(want);
-        let got_claims = claims(got);
         if tenant.starts_with(&SMALL_INCIDENTS.replace('/', "-")) {
             assert_eq!(got["place"], 1, "{tenant}");
-            assert_eq!(got_claims, want_claims, "{tenant}");
         }
-        claim_count += want_claims.len().max(got_claims.len());
-        shared_count += want_claims.iter().filter(|claim| got_claims.contains(claim)).count();
+        let [want, got] = [want, got].map(|incident| comparable_findings(&incident["findings"]));
+        differences.extend(difference(&want, &got, tenant));
     }
-    assert!(3 * shared_count >= 2 * claim_count, "the stores agree on {shared_count} of {claim_count} findings");
+    assert_eq!(differences.join("\n"), "");
 }
 
 #[test]
