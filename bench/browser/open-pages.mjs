@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 // A page is complete when it has had no request in flight for this long.
 const QUIET_MS = 600;
-const TIMEOUT_MS = 300_000;
+const TIMEOUT_MS = 1_500_000;
 const BROWSERS = [process.env.CHROMIUM, '/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'];
 
 const { chromium } = createRequire(new URL('../../collector/web/ui/web/', import.meta.url))('playwright-core');

@@ -29,7 +29,7 @@ pub enum Statistic {
     Insert,
     /// The time until another collector finds a record.
     Seen,
-    /// What each page fetches from three shards in Chromium, and how evenly they share a scan.
+    /// What each page fetches from three shards in Chromium, how its cost grows, what rollups cost, and how evenly the shards share a scan.
     Page,
     /// Processor time of queries, over that of a hand-written SQL statement.
     Queries,
@@ -103,16 +103,16 @@ impl Servers {
     }
 
     fn collector(&self, number: usize) -> io::Result<OutriggerProcess> {
-        self.collector_from(None, number)
+        self.collector_from(None, number, "")
     }
 
-    /// Starts a collector of this build, or of another binary.
-    fn collector_from(&self, binary: Option<&Path>, number: usize) -> io::Result<OutriggerProcess> {
+    /// Starts a collector of this build, or of another binary. `keys` are further ones of `collector.clickhouse`.
+    fn collector_from(&self, binary: Option<&Path>, number: usize, keys: &str) -> io::Result<OutriggerProcess> {
         let dir = self.dir.path().join(format!("collector-{number}"));
         let nodes = &self.clickhouse.nodes;
         std::fs::create_dir_all(&dir)?;
         let url = nodes[number % nodes.len()].url();
-        let collector_yaml = format!("  clickhouse: {{ url: \"{url}\" }}\n  query: {{ timeout: 5m }}\n");
+        let collector_yaml = format!("  clickhouse: {{ url: \"{url}\", {keys} }}\n  query: {{ timeout: 5m }}\n");
         start(&ProcessPlan { collector_yaml, binary: binary.map(Path::to_owned), ..ProcessPlan::in_dir(&dir) })
     }
 

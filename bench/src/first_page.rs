@@ -146,7 +146,8 @@ pub(crate) fn send_hour(
     settings: &FleetPageSettings,
     process: &OutriggerProcess,
 ) -> io::Result<(TimeRange, impl Fn(&Value) -> io::Result<()> + use<>)> {
-    let end = now();
+    // The watcher looks at the last 75 minutes, and its work would count for whichever page is open.
+    let end = now().saturating_sub(2 * HOUR);
     let hour = TimeRange { start: end.saturating_sub(HOUR), end };
     let traces = FleetTraces::new(settings, hour);
     crate::day::feed(process, &traces)?;

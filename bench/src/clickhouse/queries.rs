@@ -57,7 +57,7 @@ pub(super) fn run(run: &mut Run, settings: &ClickHouseSettings) -> io::Result<()
     }
     if let Some(binary) = &settings.baseline {
         collector.terminate(crate::day::TIMEOUT).map_err(io::Error::other)?;
-        let earlier = servers.collector_from(Some(binary), 1)?;
+        let earlier = servers.collector_from(Some(binary), 1, "")?;
         for ([name, query, ..], theirs) in QUERIES.into_iter().zip(sql_seconds) {
             let seconds = servers.cpu_seconds(&earlier, || ask(&earlier, query).map(drop))?;
             run.report.line(&format!("{name} of the earlier build: {:.1}", seconds / theirs));

@@ -8,7 +8,9 @@ use crate::load::{Bodies, OverHttp, Target};
 use crate::pages::{Browser, Page, pages};
 use crate::stats::{millis, p50, p99};
 use model::TimeRange;
+use serde_json::Value;
 use std::io;
+use std::path::Path;
 use std::thread;
 use std::time::{Duration, Instant};
 use testkit::outrigger_process::OutriggerProcess;
@@ -22,6 +24,9 @@ const RECORDS_PER_REQUEST: u64 = 100;
 const INTERVAL: Duration = Duration::from_millis(47);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const FIRST_PAGE_CPU_GOAL: f64 = 0.05;
+const GROWTH_GOAL: f64 = 1.3;
+const ROLLUP_CPU_GOAL: f64 = 1.25;
+const IDLE_STATEMENTS_GOAL: f64 = 60.0;
 const QUERY_LOG: &str = "<query_log><database>system</database><table>query_log</table></query_log>";
 
 /// From the yes of one collector until the other has counted the request.
@@ -54,16 +59,22 @@ pub(super) fn seen(run: &mut Run) -> io::Result<()> {
     Ok(())
 }
 
-/// The hour of `bench fleet`. A second collector asks, so that nothing is in its memory.
-pub(super) fn page(run: &mut Run, settings: &ClickHouseSettings) -> io::Result<()> {
+/// Three shards with the hour of `bench fleet` and its rollups.
+struct StoredHour<F> {
+    servers: Servers,
+    hour: TimeRange,
+    check_graph: F,
+    /// The CPU time of ClickHouse for inserts and rollups, over that for the inserts.
+    rollup_cpu_ratio: f64,
+}
+
+fn store_hour(run: &mut Run, spans: u64) -> io::Result<StoredHour<impl Fn(&Value) -> io::Result<()> + use<>>> {
     let mut servers = Servers::start(3)?;
     servers.clickhouse.nodes[0].restart_with(QUERY_LOG)?;
-    let spans = settings.spans;
-    let baseline = settings.baseline.as_deref();
     let settings = FleetPageSettings { spans, logs: spans * 2 / 5, has_sidecars: false, before: None, keep: None };
-    let writer = servers.collector(0)?;
+    let writer = servers.collector_from(None, 0, "rollup_threshold: 1000000000000")?;
+    let started: Duration = servers.cpu()?.iter().sum();
     let (hour, check_graph) = send_hour(&settings, &writer)?;
-    let range = format!("start={}&end={}", hour.start, hour.end);
     let sent = now();
     let is_stored = || {
         let listed = QueryClient::connect(writer.web)?.ask("collectors", "/api/v1/collectors")?.1;
@@ -73,22 +84,40 @@ pub(super) fn page(run: &mut Run, settings: &ClickHouseSettings) -> io::Result<(
     writer.terminate(crate::day::TIMEOUT).map_err(io::Error::other)?;
     servers.settle()?;
 
+    let inserted: Duration = servers.cpu()?.iter().sum();
+    let builder = servers.collector_from(None, 1, "rollup_threshold: 1")?;
+    let pending = "SELECT count() FROM outrigger.arrivals WHERE tenant = 'default' AND (signal, minute) GLOBAL NOT IN \
+        (SELECT signal, arrayJoin(range(day * 1440, until)) FROM outrigger.rollup_days WHERE tenant = 'default')";
+    wait_until("the hour is rolled up", Duration::from_secs(2), || Ok(servers.number(pending)? == 0.0))?;
+    builder.terminate(crate::day::TIMEOUT).map_err(io::Error::other)?;
+    servers.settle()?;
+    let inserts = inserted - started;
+    let rollups = servers.cpu()?.iter().sum::<Duration>() - inserted;
+    run.report.line(&format!(
+        "{spans} spans an hour: ClickHouse took {inserts:.0?} for inserts, and {rollups:.0?} for rollups"
+    ));
+    Ok(StoredHour { servers, hour, check_graph, rollup_cpu_ratio: (inserts + rollups).div_duration_f64(inserts) })
+}
+
+/// The CPU time of the first page at a new collector.
+fn first_page_cpu(run: &mut Run, servers: &Servers, binary: Option<&Path>, hour: TimeRange) -> io::Result<f64> {
+    let reader = servers.collector_from(binary, 3, "")?;
+    let costs = visit_pages(run, servers, &reader, &pages(&page_subjects(String::new()))[..1], hour)?;
+    Ok(costs[0].cpu_seconds)
+}
+
+/// A further collector asks, so that nothing is in its memory. It uses the server that has the log.
+pub(super) fn page(run: &mut Run, settings: &ClickHouseSettings) -> io::Result<()> {
+    let quarter = store_hour(run, settings.spans / 4)?;
+    let quarter_cpu = first_page_cpu(run, &quarter.servers, None, quarter.hour)?;
+    drop(quarter);
+    let StoredHour { servers, hour, check_graph, rollup_cpu_ratio } = store_hour(run, settings.spans)?;
+    run.put("inserts_with_rollups_cpu_ratio", rollup_cpu_ratio, ROLLUP_CPU_GOAL);
+    let range = format!("start={}&end={}", hour.start, hour.end);
     let trace_id = servers.clickhouse.nodes[0].sql("SELECT TraceId FROM outrigger.otel_traces LIMIT 1")?;
-    let all = pages(&page_subjects(trace_id));
-    let mut earlier = Vec::new();
-    if baseline.is_some() {
-        run.report.line("the earlier build");
-        let reader = servers.collector_from(baseline, 3)?;
-        earlier = visit_pages(run, &servers, &reader, &all[..1], hour)?;
-        reader.terminate(crate::day::TIMEOUT).map_err(io::Error::other)?;
-        run.report.line("this build");
-    }
-    // Like the earlier build, it asks the server that has the log.
     let reader = servers.collector(6)?;
-    let costs = visit_pages(run, &servers, &reader, &all, hour)?;
-    if let Some(first) = earlier.first() {
-        run.put("first_page_cpu_ratio", costs[0].cpu_seconds / first.cpu_seconds, FIRST_PAGE_CPU_GOAL);
-    }
+    let costs = visit_pages(run, &servers, &reader, &pages(&page_subjects(trace_id)), hour)?;
+    run.put("first_page_cpu_growth", costs[0].cpu_seconds / quarter_cpu, GROWTH_GOAL);
     let fetched = costs.iter().map(|cost| cost.rows).fold(0.0, f64::max);
     let ask = |path: &str, query: &str| {
         let before = servers.cpu()?;
@@ -113,6 +142,20 @@ pub(super) fn page(run: &mut Run, settings: &ClickHouseSettings) -> io::Result<(
     run.report.line(&format!("scan: {took:.1?}; the shards took {cpu:.1?}"));
     let busiest = cpu.iter().max().copied().unwrap_or_default().div_duration_f64(cpu.iter().sum());
     run.put("busiest_shard_percent", 100.0 * busiest, BUSIEST_GOAL_PERCENT);
+
+    let before = logged(&servers, "countIf(type = 'QueryStart')")?;
+    thread::sleep(Duration::from_secs(60));
+    run.put(
+        "idle_statements_a_minute",
+        logged(&servers, "countIf(type = 'QueryStart')")? - before,
+        IDLE_STATEMENTS_GOAL,
+    );
+    reader.terminate(crate::day::TIMEOUT).map_err(io::Error::other)?;
+    if let Some(baseline) = &settings.baseline {
+        run.report.line("the earlier build");
+        let earlier = first_page_cpu(run, &servers, Some(baseline), hour)?;
+        run.put("first_page_cpu_ratio", costs[0].cpu_seconds / earlier, FIRST_PAGE_CPU_GOAL);
+    }
     Ok(())
 }
 
@@ -155,6 +198,11 @@ fn visit_pages(
 
 /// The rows that the first server has returned to collectors so far, by its query log.
 fn fetched_rows(servers: &Servers) -> io::Result<f64> {
+    logged(servers, "sumIf(result_rows, query_kind = 'Select')")
+}
+
+/// An aggregate over the statements that the first server has received.
+fn logged(servers: &Servers, aggregate: &str) -> io::Result<f64> {
     servers.clickhouse.nodes[0].sql("SYSTEM FLUSH LOGS")?;
-    servers.number("SELECT sum(result_rows) FROM system.query_log WHERE is_initial_query AND query_kind = 'Select'")
+    servers.number(&format!("SELECT {aggregate} FROM system.query_log WHERE is_initial_query"))
 }
