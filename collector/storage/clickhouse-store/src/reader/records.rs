@@ -289,7 +289,7 @@ impl Pages {
     fn fetch_page(&self, request: PageRequest, watch: &dyn FetchWatch) -> Result<(Statement, PageRows), FetchError> {
         let view = &self.records.view;
         let Statement { sql: unordered, parameters } = self.statement(request);
-let mut statement = Statement { sql: format!("{unordered} {NEWEST_FIRST}"), parameters };
+        let mut statement = Statement { sql: format!("{unordered} {NEWEST_FIRST}"), parameters };
         if request.is_exhaustive {
             let open = std::mem::replace(&mut *self.response.lock(), OpenResponse::Ended);
             if let Some((rows, left)) = open.next_page(view, self.records.signal, &statement, request, watch) {
@@ -298,11 +298,13 @@ let mut statement = Statement { sql: format!("{unordered} {NEWEST_FIRST}"), para
             }
         }
         let limit = statement.parameters.number("UInt64", request.records_max);
-statement.sql = if request.records_max < FULL_SCAN_LIMIT {
-format!("{unordered} {NEWEST_FIRST} LIMIT {limit}")
-} else {
-format!("SELECT * FROM ({unordered} ORDER BY time DESC LIMIT {limit} WITH TIES) {NEWEST_FIRST} LIMIT {limit}")
-};
+        statement.sql = if request.records_max < FULL_SCAN_LIMIT {
+            format!("{unordered} {NEWEST_FIRST} LIMIT {limit}")
+        } else {
+            format!(
+                "SELECT * FROM ({unordered} ORDER BY time DESC LIMIT {limit} WITH TIES) {NEWEST_FIRST} LIMIT {limit}"
+            )
+        };
         // Dropping the unread rest cancels the read. The last row may then be cut, and the next page fetches it again.
         let response = view.fetch(&statement, Shards::All, request.bytes_max, watch)?;
         Ok((statement, PageRows { bytes: response.bytes, has_more: response.rest.is_some() }))
