@@ -6,7 +6,7 @@ pub use memory::{DECODERS, Decoder, Reserve};
 
 use crate::inflate::{Coding, Inflater};
 use crate::limits;
-use crate::log_file::{LogFile, Origin};
+use crate::log_file::{FileSettings, LogFile, Origin};
 use crate::otlp::records::{RecordLimits, Validation, decode, decode_metrics, validate};
 use crate::otlp::schema::{any_value, export_request, log_record, resource_records, scope_records};
 use crate::otlp_json as json;
@@ -126,7 +126,8 @@ pub fn syslog(stream: &[u8]) {
 /// A log file: all of it is written in the end.
 pub fn log_file(bytes: &[u8]) {
     translated(Telemetry::Logs, |out| {
-        let mut file = LogFile::new(Origin::new("/var/log/shop.log", None, Vec::new()), Zone::Utc, None, 0);
+        let mut file =
+            LogFile::new(Origin::new("/var/log/shop.log", None, Vec::new()), FileSettings::in_zone(Zone::Utc), None, 0);
         for piece in bytes.chunks(37) {
             file.push(piece, out);
         }

@@ -144,3 +144,10 @@ pub const SYMBOLS_MAX: u32 = 2 * RECORDS_MAX;
 
 /// The most that such a request may take once each reference is replaced by its symbol; beyond it, it is refused.
 pub const EXPANDED_BYTES_MAX: u64 = HEAD_BYTES_MAX / 2;
+
+/// Most containers of `docker compose logs` whose lines are joined apart. Further ones share one layout.
+pub const LINE_WRITERS_MAX: usize = 256;
+/// Most lines that continue a record only because they have no time. Further ones are records of their own.
+pub const UNTIMED_LINES_MAX: usize = 1_000;
+/// A line whose wrapper has a time this much later was not written together with the record before it.
+pub const LINE_PAUSE_MAX: Duration = Duration::from_secs(1);

@@ -1,47 +1,82 @@
 //! The bytes of a log file, translated into OTLP log records.
 //!
-//! Each line is judged on its own, so a file may mix formats. A wrapper of a container runtime, of journald or of syslog is
-//! opened first. Then the lines of a stack trace are joined.
+//! A wrapper of a container runtime, of Compose, of journald or of syslog is opened first. The [`Layout`] of each writer is
+//! learned from its first lines. Then the lines of one record are joined ([`record`]).
 //!
 //! Always true:
-//! - every line that is not blank ends up in a record, and at most a few of [`LINE_BYTES_MAX`] are held;
-//! - a line without a time has that of the line before it, unless it was written later. Then it has the time of reading;
+//! - every line that is not blank ends up in a record, and each writer holds at most a few of [`LINE_BYTES_MAX`];
+//! - a record without a time has that of the line before it, unless it was written later. Then it has the time of reading;
 //! - all records of the bytes before [`LogFile::written_offset`] are in a request.
 //!
 //! Start at [`LogFile::push`].
 
+mod compose;
 mod entry;
 mod journal;
 mod multiline;
 mod origin;
+mod record;
+mod slow_query;
+mod w3c;
 
+pub use encoding_rs::Encoding;
+pub use log_parser::layout::DefaultZone;
+pub use log_parser::time_format::TimeFormat;
 pub use origin::Origin;
+pub use regex::Regex;
 
-use crate::limits::{LINE_AHEAD_MAX, LINE_BYTES_MAX, LINE_LOOK_AHEAD_BYTES};
+use crate::limits::{LINE_AHEAD_MAX, LINE_BYTES_MAX, LINE_LOOK_AHEAD_BYTES, LINE_WRITERS_MAX};
 use crate::protobuf::text;
 use crate::translation::RequestBuilder;
 use basics::Timestamp;
 use entry::{Entry, Wrapper};
-use log_parser::{LineReader, crash};
-use model::{Level, LineSyntax, Zone, json};
-use multiline::Trace;
+use log_parser::LineReader;
+use log_parser::layout::Layout;
+use model::{LineSyntax, Zone};
+use record::{Line, PendingRecord};
 use std::borrow::Cow;
+
+/// What the user has said about a file.
+#[derive(Debug, Clone)]
+pub struct FileSettings {
+    /// The zone of times that name none.
+    pub zone: DefaultZone,
+    /// The format of times, in place of a learned one.
+    pub time_format: Option<TimeFormat>,
+    /// Matches the first line of each record, in place of all other rules for joining lines.
+    pub record_start: Option<Regex>,
+    /// An encoding other than UTF-8, in which a line break is the byte 10.
+    pub encoding: Option<&'static Encoding>,
+}
 
 /// A file that is being read.
 #[derive(Debug)]
 pub struct LogFile {
     origin: Origin,
-    zone: Zone,
+    settings: FileSettings,
     /// When the file was last written. It gives the year to dates without one.
     modified: Option<Timestamp>,
     /// The start of a line whose end has not been read, and its offset in the file.
     unfinished: (Vec<u8>, u64),
-    /// For standard output and for standard error, which a container's log interleaves.
-    lanes: [Lane; 2],
+    /// The layouts have seen the lines before this offset.
+    learned_offset: u64,
+    /// The first has the lines without a wrapper, and a container's standard output.
+    writers: Vec<Writer>,
+    prefixes: compose::Prefixes,
+    columns: w3c::Columns,
     fallback: Fallback,
     timed_lines: u64,
     reader: LineReader,
     counts: Counts,
+}
+
+/// What was learned about the times of a file.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LearnedTimes {
+    /// The formats that one line alone does not show, as Java's patterns.
+    pub formats: Vec<String>,
+    /// The zone of times that name none.
+    pub zone: Zone,
 }
 
 /// The time of a record that has none of its own.
@@ -84,28 +119,57 @@ impl Counts {
     }
 }
 
-/// Each has the offset of its first line.
-#[derive(Debug, Default)]
-struct Lane {
-    /// The pieces so far of a line that a container runtime has split.
+/// One of the streams that a file interleaves: standard output, standard error, or a container of Compose.
+#[derive(Debug)]
+struct Writer {
+    name: String,
+    layout: Layout,
+    /// The pieces so far of a line that a container runtime has split, and the offset of the first.
     pieces: Option<(Entry, u64)>,
     /// The record that further lines may continue.
-    pending: Option<(Entry, u64, Trace)>,
-    /// The few lines after it that are part of its exception's message only if a frame follows them.
-    uncertain: Vec<(Entry, u64)>,
+    pending: Option<PendingRecord>,
+    /// One of its lines had a time in its text.
+    has_times: bool,
     /// It has had a line since the last call of [`LogFile::flush_quiet`].
     is_busy: bool,
 }
 
+impl FileSettings {
+    /// The settings of a file in UTF-8 of which only the zone is known.
+    pub fn in_zone(zone: Zone) -> FileSettings {
+        FileSettings { zone: DefaultZone::Given(zone), time_format: None, record_start: None, encoding: None }
+    }
+
+    /// The text of a line, and whether some of its bytes were replaced.
+    fn decode<'b>(&self, bytes: &'b [u8]) -> (Cow<'b, str>, bool) {
+        if let Some(encoding) = self.encoding {
+            return encoding.decode_without_bom_handling(bytes);
+        }
+        let line = text::lossy(bytes);
+        let has_replaced = matches!(line, Cow::Owned(_));
+        (line, has_replaced)
+    }
+}
+
+impl Writer {
+    fn new(name: &str, settings: &FileSettings) -> Writer {
+        let layout = Layout::new(settings.zone, settings.time_format.clone());
+        Writer { name: name.to_owned(), layout, pieces: None, pending: None, has_times: false, is_busy: false }
+    }
+}
+
 impl LogFile {
-    /// Begins at `offset`, which is the start of a line. `zone` is that of times that name none.
-    pub fn new(origin: Origin, zone: Zone, modified: Option<Timestamp>, offset: u64) -> LogFile {
+    /// Begins at `offset`, which is the start of a line.
+    pub fn new(origin: Origin, settings: FileSettings, modified: Option<Timestamp>, offset: u64) -> LogFile {
         LogFile {
             origin,
-            zone,
             modified,
             unfinished: (Vec::new(), offset),
-            lanes: Default::default(),
+            learned_offset: 0,
+            writers: vec![Writer::new("", &settings)],
+            settings,
+            prefixes: compose::Prefixes::default(),
+            columns: w3c::Columns::default(),
             fallback: Fallback::Unknown,
             timed_lines: 0,
             reader: LineReader::default(),
@@ -113,11 +177,49 @@ impl LogFile {
         }
     }
 
+    /// Learns the layout from the first bytes of the file, wherever reading begins. `written` is when it was last written.
+    pub fn learn(&mut self, head: &[u8], written: Timestamp) {
+        for line in whole_lines(head.get(..LINE_LOOK_AHEAD_BYTES).unwrap_or(head)) {
+            let entry = self.open(&self.settings.decode(line).0, written);
+            self.observe(&entry, written);
+            self.learned_offset += line.len() as u64;
+        }
+    }
+
+    /// Whether some lines have only a time of day. Their dates follow from [`LogFile::look_ahead`] at all unread lines.
+    pub fn lacks_dates(&mut self, written: Timestamp) -> bool {
+        self.writer(0).layout.lacks_dates(written)
+    }
+
+    /// Notes the times of lines that are still to be read. The last call must have the end of the file.
+    pub fn look_ahead(&mut self, lines: &[u8], written: Timestamp) {
+        for line in lines.split(|byte| *byte == b'\n') {
+            let (line, _) = self.settings.decode(line);
+            self.writer(0).layout.look_ahead(&line, written);
+        }
+    }
+
+    /// Derives the zone and the dates from what [`LogFile::look_ahead`] has seen, and from when the file was last written.
+    pub fn anchor(&mut self, written: Timestamp) {
+        // The name says when the file was begun.
+        let date = if self.unfinished.1 == 0 { self.origin.date() } else { None };
+        self.writer(0).layout.anchor(written, date);
+    }
+
+    /// What was learned so far.
+    pub fn learned_times(&self) -> LearnedTimes {
+        let formats = self.writers.iter().flat_map(|writer| writer.layout.time_formats()).collect();
+        LearnedTimes { formats, zone: self.zone() }
+    }
+
     /// Says that the next bytes were written later than those before them, and are read at `now`.
     ///
     /// The earlier lines then say nothing about the time of the next ones: a crash may follow hours of silence.
     pub fn note_later_write(&mut self, now: Timestamp) {
         self.fallback = Fallback::Reading(now);
+        for writer in &mut self.writers {
+            writer.layout.note_later_write(now);
+        }
     }
 
     /// How many records so far began with a time of their own.
@@ -133,6 +235,10 @@ impl LogFile {
     /// Reads the next bytes. The last record is held back, since the next line may continue it.
     pub fn push(&mut self, bytes: &[u8], out: &mut RequestBuilder) {
         if matches!(self.fallback, Fallback::Unknown) && !bytes.is_empty() {
+            if self.learned_offset == 0 {
+                self.learned_offset = self.unfinished.1;
+                self.learn(bytes, self.modified.unwrap_or(out.now()));
+            }
             self.fallback = self.first_time(bytes, out.now()).map_or(Fallback::None, Fallback::Neighbour);
         }
         for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
@@ -151,18 +257,20 @@ impl LogFile {
 
     /// Writes the records that were held back, because the writer has paused. Half a line stays.
     pub fn flush(&mut self, out: &mut RequestBuilder) {
-        let first = usize::from(
-            self.lanes.each_ref().map(|lane| lane.pending.as_ref().map(|(_, offset, _)| *offset)).is_sorted(),
-        );
-        self.write_pending(1 - first, out);
-        self.write_pending(first, out);
+        let writers = self.writers.iter().enumerate();
+        let mut order: Vec<_> =
+            writers.filter_map(|(index, writer)| Some((writer.pending.as_ref()?.offset, index))).collect();
+        order.sort_unstable();
+        for (_, index) in order {
+            self.write_pending(index, out);
+        }
     }
 
-    /// Writes the record of a container's stream that has had no line since the last call, although the other stream may have.
+    /// Writes the record of each stream that has had no line since the last call, although another stream may have.
     pub fn flush_quiet(&mut self, out: &mut RequestBuilder) {
-        for lane in 0..self.lanes.len() {
-            if self.lanes.get_mut(lane).is_some_and(|lane| !std::mem::take(&mut lane.is_busy)) {
-                self.write_pending(lane, out);
+        for index in 0..self.writers.len() {
+            if !std::mem::take(&mut self.writer(index).is_busy) {
+                self.write_pending(index, out);
             }
         }
     }
@@ -173,7 +281,7 @@ impl LogFile {
             self.push(b"\n", out);
             self.unfinished.1 -= 1;
         }
-        let unended: Vec<_> = self.lanes.iter_mut().filter_map(|lane| lane.pieces.take()).collect();
+        let unended: Vec<_> = self.writers.iter_mut().filter_map(|writer| writer.pieces.take()).collect();
         for (entry, offset) in unended {
             self.add(entry, offset, out);
         }
@@ -182,8 +290,8 @@ impl LogFile {
 
     /// The offset from which the file must be read again to get all records that were not written yet.
     pub fn written_offset(&self) -> u64 {
-        let pieces = self.lanes.iter().filter_map(|lane| lane.pieces.as_ref().map(|(_, offset)| *offset));
-        let pending = self.lanes.iter().filter_map(|lane| lane.pending.as_ref().map(|(_, offset, _)| *offset));
+        let pieces = self.writers.iter().filter_map(|writer| writer.pieces.as_ref().map(|(_, offset)| *offset));
+        let pending = self.writers.iter().filter_map(|writer| writer.pending.as_ref().map(|record| record.offset));
         pieces.chain(pending).min().unwrap_or(self.unfinished.1)
     }
 
@@ -192,116 +300,164 @@ impl LogFile {
         std::mem::take(&mut self.counts)
     }
 
+    fn zone(&self) -> Zone {
+        self.writers.first().map_or(Zone::Utc, |writer| writer.layout.zone())
+    }
+
+    fn writer(&mut self, index: usize) -> &mut Writer {
+        self.writers.get_mut(index).expect("writers are never removed")
+    }
+
+    /// The index of a line's writer, which is added if it is new.
+    fn writer_index(&mut self, entry: &Entry) -> usize {
+        if let Some(index) = self.writers.iter().position(|writer| writer.name == entry.writer_name()) {
+            return index;
+        }
+        if self.writers.len() < LINE_WRITERS_MAX {
+            self.writers.push(Writer::new(entry.writer_name(), &self.settings));
+        }
+        self.writers.len() - 1
+    }
+
+    /// Opens the wrapper of a line.
+    fn open(&mut self, line: &str, written: Timestamp) -> Entry {
+        // A file that was truncated under its writer begins with zeros.
+        let line = line.trim_end_matches(['\n', '\r']).trim_start_matches(['\0', '\u{feff}']);
+        let of_known_file = self.prefixes.open(line, written).or_else(|| self.columns.open(line));
+        of_known_file.unwrap_or_else(|| Entry::from_line(line, self.zone(), written))
+    }
+
+    fn observe(&mut self, entry: &Entry, written: Timestamp) {
+        if LineSyntax::new(entry.text.as_bytes()) != LineSyntax::Json {
+            let index = self.writer_index(entry);
+            self.writer(index).layout.observe(&entry.text, written);
+        }
+    }
+
+    /// The time in the text of a line.
+    fn time_in_text(&mut self, entry: &Entry, written: Timestamp) -> Option<Timestamp> {
+        let zone = self.zone();
+        let index = self.writer_index(entry);
+        match LineSyntax::new(entry.text.as_bytes()) {
+            LineSyntax::Plain => self.writer(index).layout.time(&entry.text, written),
+            LineSyntax::Logfmt => {
+                self.reader.time(&entry.text, zone).or_else(|| self.writer(index).layout.time(&entry.text, written))
+            }
+            LineSyntax::Json => self.reader.time(&entry.text, zone),
+        }
+    }
+
     /// The time of the first whole line that has one. A banner before it was written just as long ago.
     fn first_time(&mut self, bytes: &[u8], now: Timestamp) -> Option<Timestamp> {
-        let start = text::lossy(bytes.get(..LINE_LOOK_AHEAD_BYTES).unwrap_or(bytes));
-        let (lines, _unfinished) = start.rsplit_once('\n')?;
         let written = self.modified.unwrap_or(now);
-        lines.lines().find_map(|line| {
-            let entry = Entry::from_line(line, self.zone, written);
-            entry.time.or_else(|| plausible(self.reader.time(&entry.text, self.zone, written), now))
+        whole_lines(bytes.get(..LINE_LOOK_AHEAD_BYTES).unwrap_or(bytes)).find_map(|line| {
+            let entry = self.open(&self.settings.decode(line).0, written);
+            let time = entry.time.or_else(|| slow_query::time(&entry.text));
+            time.or_else(|| plausible(self.time_in_text(&entry, written), now))
         })
     }
 
     /// Takes the first `length` bytes of the unfinished line for a line.
     fn end_line(&mut self, length: usize, out: &mut RequestBuilder) {
-        let bytes = self.unfinished.0.get(..length).unwrap_or_default();
+        let mut buffer = std::mem::take(&mut self.unfinished.0);
         let offset = self.unfinished.1;
-        let line = text::lossy(bytes);
-        self.counts.undecodable += u64::from(matches!(line, Cow::Owned(_)));
-        // A file that was truncated under its writer begins with zeros.
-        let line = line.trim_end_matches(['\n', '\r']).trim_start_matches(['\0', '\u{feff}']);
-        let mut entry = Entry::from_line(line, self.zone, self.modified.unwrap_or(out.now()));
-        self.unfinished.0.drain(..length);
-        self.unfinished.1 += length as u64;
+        let written = self.modified.unwrap_or(out.now());
+        let (line, has_replaced) = self.settings.decode(buffer.get(..length).unwrap_or_default());
+        let mut entry = self.open(&line, written);
+        buffer.drain(..length);
+        self.unfinished = (buffer, offset + length as u64);
+        self.counts.undecodable += u64::from(has_replaced);
         self.counts.omitted_messages += u64::from(matches!(entry.wrapper, Wrapper::Journal { is_omitted: true, .. }));
+        if offset >= self.learned_offset {
+            self.observe(&entry, written);
+        }
 
-        let Some(lane) = self.lanes.get_mut(entry.lane()) else { return };
-        lane.is_busy = true;
+        let index = self.writer_index(&entry);
+        let writer = self.writer(index);
+        writer.is_busy = true;
         let mut first_offset = offset;
-        if let Some((earlier, offset)) = lane.pieces.take() {
+        if let Some((earlier, offset)) = writer.pieces.take() {
             entry = Entry { text: earlier.text + &entry.text, time: earlier.time, ..entry };
             first_offset = offset;
         }
         if matches!(entry.wrapper, Wrapper::Container { is_partial: true, .. }) && entry.text.len() < LINE_BYTES_MAX / 2
         {
-            lane.pieces = Some((entry, first_offset));
+            writer.pieces = Some((entry, first_offset));
         } else {
             self.add(entry, first_offset, out);
         }
     }
 
+    fn add(&mut self, entry: Entry, offset: u64, out: &mut RequestBuilder) {
+        let time_in_text = self.time_in_text(&entry, self.modified.unwrap_or(out.now()));
+        let index = self.writer_index(&entry);
+        self.add_line(index, Line::new(entry, offset, time_in_text), out);
+    }
+
     /// Appends a line to the pending record, or begins the next record with it.
-    fn add(&mut self, mut entry: Entry, offset: u64, out: &mut RequestBuilder) {
-        let own_time = self.reader.time(&entry.text, self.zone, self.modified.unwrap_or(out.now()));
-        let is_whole = LineSyntax::new(entry.text.as_bytes()) == LineSyntax::Json
-            && !entry.text.starts_with([' ', '\t'])
-            && json::members(&entry.text, &mut |_, _| ()).is_some();
-        let lane = entry.lane();
-        if let Some(Lane { pending: Some((pending, _, trace)), uncertain, .. }) = self.lanes.get_mut(lane)
-            && !is_whole
-            && own_time.is_none()
-            && pending.has_writer_of(&entry)
-            && uncertain.iter().fold(pending.text.len(), |sum, (line, _)| sum + line.text.len() + 1) + entry.text.len()
-                < LINE_BYTES_MAX
-            && trace.is_continued_by(&entry.text, &mut || reports_problem(pending, self.reader.severity(&pending.text)))
-        {
-            let is_printed = matches!(trace, Trace::Printed { .. });
-            if crash::is_frame(&entry.text) || (!is_printed && uncertain.is_empty()) {
-                for (line, _) in uncertain.drain(..) {
-                    pending.text.extend(["\n", &line.text]);
-                }
-                pending.text.extend(["\n", &entry.text]);
-                return *trace = trace.after(&entry.text);
-            }
-            if is_printed {
-                *trace = trace.after(&entry.text);
-                return uncertain.push((entry, offset));
+    fn add_line(&mut self, index: usize, mut line: Line, out: &mut RequestBuilder) {
+        if let Some(pending) = self.writers.get_mut(index).and_then(|writer| writer.pending.as_mut()) {
+            match pending.offer(line, self.settings.record_start.as_ref(), &mut self.reader) {
+                Some(refused) => line = refused,
+                None => return,
             }
         }
-        if self.add_maybe_duplicate(lane, out) {
-            return self.add(entry, offset, out);
+        if self.add_uncertain(index, out) {
+            return self.add_line(index, line, out);
         }
-        if entry.text.trim().is_empty() {
+        if line.entry.text.trim().is_empty() {
             return;
         }
-        self.write_pending(lane, out);
-        match (entry.time.or(plausible(own_time, out.now())), self.fallback) {
+        self.write_pending(index, out);
+        match (line.entry.time.or(plausible(line.time_in_text, out.now())), self.fallback) {
             (Some(time), _) => {
-                entry.time = Some(time);
+                line.entry.time = Some(time);
                 self.fallback = Fallback::Neighbour(time);
                 self.timed_lines += 1;
             }
-            (None, Fallback::Neighbour(time)) => entry.time = Some(time),
-            (None, Fallback::Reading(time)) => entry.read_at = Some(time),
+            (None, Fallback::Neighbour(time)) => line.entry.time = Some(time),
+            (None, Fallback::Reading(time)) => line.entry.read_at = Some(time),
             (None, Fallback::Unknown | Fallback::None) => {}
         }
-        let trace = Trace::from_first(&entry.text, own_time.is_some());
-        if let Some(lane) = self.lanes.get_mut(lane) {
-            lane.pending = Some((entry, offset, trace));
+        let written = self.modified.unwrap_or(out.now());
+        let is_complete = line.is_whole && self.settings.record_start.is_none();
+        let writer = self.writer(index);
+        if !line.is_whole {
+            line.entry.severity = writer.layout.severity(&line.entry.text, written);
         }
-        if is_whole {
-            self.write_pending(lane, out);
+        writer.has_times |= line.time_in_text.is_some();
+        let mut record = PendingRecord::new(line);
+        if writer.has_times {
+            record.note_timed_writer(&writer.layout);
+        }
+        writer.pending = Some(record);
+        if is_complete {
+            self.write_pending(index, out);
         }
     }
 
     /// Adds the doubtful lines as ordinary ones, because no frame has followed them. False without any.
-    fn add_maybe_duplicate(&mut self, lane: usize, out: &mut RequestBuilder) -> bool {
-        let lane = self.lanes.get_mut(lane).filter(|lane| !lane.uncertain.is_empty());
-        let Some(Lane { pending: Some((.., trace)), uncertain, .. }) = lane else { return false };
-        *trace = Trace::Frames;
-        for (entry, offset) in std::mem::take(uncertain) {
-            self.add(entry, offset, out);
+    fn add_uncertain(&mut self, index: usize, out: &mut RequestBuilder) -> bool {
+        let lines = self.writer(index).pending.as_mut().map(PendingRecord::take_uncertain).unwrap_or_default();
+        let has_lines = !lines.is_empty();
+        for line in lines {
+            self.add_line(index, line, out);
         }
-        true
+        has_lines
     }
 
-    fn write_pending(&mut self, lane: usize, out: &mut RequestBuilder) {
-        while self.add_maybe_duplicate(lane, out) {}
-        let Some((mut entry, ..)) = self.lanes.get_mut(lane).and_then(|lane| lane.pending.take()) else { return };
-        // An object that is printed over several lines has its time only as a whole.
+    fn write_pending(&mut self, index: usize, out: &mut RequestBuilder) {
+        while self.add_uncertain(index, out) {}
+        let Some(PendingRecord { mut entry, .. }) = self.writer(index).pending.take() else { return };
+        // An object that is printed over several lines has its time only as a whole, and so has a slow query.
         if entry.text.starts_with("{\n") {
-            entry.time = plausible(self.reader.time(&entry.text, self.zone, out.now()), out.now()).or(entry.time);
+            let zone = self.zone();
+            entry.time = plausible(self.reader.time(&entry.text, zone), out.now()).or(entry.time);
+        } else if slow_query::is_start(&entry.text)
+            && let Some(time) = plausible(slow_query::time(&entry.text), out.now())
+        {
+            entry.time = Some(time);
+            self.fallback = Fallback::Neighbour(time);
         }
         let untimed = u64::from(entry.time.is_none());
         let times = entry.time.map(|time| (time, time));
@@ -311,13 +467,9 @@ impl LogFile {
     }
 }
 
-/// Whether an entry is a warning or worse, by its priority or the severity found in its text.
-fn reports_problem(entry: &Entry, text_severity: Option<u8>) -> bool {
-    let priority = Level::parse(entry.priority).map(|level| level.lowest().0);
-    match text_severity.max(priority) {
-        Some(severity) => severity >= Level::Warn.lowest().0,
-        None => entry.text.contains("Error"),
-    }
+/// The lines that have their line break.
+fn whole_lines(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
+    bytes.split_inclusive(|byte| *byte == b'\n').filter(|line| line.ends_with(b"\n"))
 }
 
 /// A date in the future is something that the line talks about, such as an expiry.

@@ -8,6 +8,7 @@
 mod labels;
 
 use crate::CodecError;
+use crate::inflate::{snappy_bytes, unsnap};
 use crate::otlp_json::reader::JsonReader;
 use crate::protobuf::{Fields, Malformation, text};
 use crate::translation::{Attributes, LogRecord, RequestBuilder};
@@ -52,6 +53,20 @@ pub fn from_json(body: &[u8], out: &mut RequestBuilder) -> Result<(), CodecError
     }
     reader.end()?;
     if has_streams { Ok(()) } else { Err(CodecError::OtherProtocol(NO_STREAMS)) }
+}
+
+/// Translates a request in protobuf that had a content coding such as gzip. Loki expects Snappy within that coding, and some
+/// clients leave it out.
+///
+/// # Errors
+/// As [`from_protobuf`].
+pub fn from_encoded_protobuf(body: &[u8], out: &mut RequestBuilder) -> Result<(), CodecError> {
+    let Ok(bytes) = snappy_bytes(body, u64::MAX) else { return from_protobuf(body, out) };
+    out.hold(bytes)?;
+    match unsnap(body, u64::MAX) {
+        Ok(plain) => from_protobuf(&plain, out),
+        Err(_) => from_protobuf(body, out),
+    }
 }
 
 /// Translates a request in protobuf, after its decompression.

@@ -4,6 +4,7 @@
 //! record; only when that memory is reserved does [`records::decode`] build columns. The second walk costs less than
 //! keeping the first one's findings would.
 
+pub mod edit;
 pub mod records;
 pub mod response;
 pub mod schema;

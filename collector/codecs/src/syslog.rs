@@ -5,6 +5,7 @@
 //!
 //! Start at [`Framer`] for a stream, and at [`MessageBatch`] for the messages.
 
+mod device;
 mod framing;
 mod zones;
 
@@ -61,6 +62,8 @@ pub(crate) struct Message<'t> {
     pub(crate) program: &'t str,
     pub(crate) process: &'t str,
     message_id: &'t str,
+    /// The code of a device's event, if it stands in the place of the program.
+    event: &'t str,
     /// Its well-formed structured data, as it is written.
     data: &'t str,
     pub(crate) text: &'t str,
@@ -153,9 +156,18 @@ impl<'t> Message<'t> {
     /// Reads a message. `now` gives the year to a date without one.
     pub(crate) fn parse(frame: &'t str, now: Timestamp) -> Message<'t> {
         let (priority, rest) = frame_priority(frame).map_or((None, frame), |(priority, rest)| (Some(priority), rest));
-        let with_header = priority.and_then(|_| Message::rfc5424(rest)).or_else(|| Message::rfc3164(rest, now));
+        let with_header = priority.and_then(|_| Message::rfc5424(rest)).or_else(|| {
+            let usual = Message::rfc3164(rest, now);
+            let has_program = usual.as_ref().is_some_and(Message::has_clear_program);
+            if has_program || priority.is_none() { usual } else { device::parse(rest, now).or(usual) }
+        });
         let message = with_header.unwrap_or_else(|| Message { text: rest, ..Message::default() });
         Message { priority, is_certain: message.is_certain || priority.is_some(), ..message }
+    }
+
+    /// Whether it has a host, and a program that a colon or a process id marks as one.
+    fn has_clear_program(&self) -> bool {
+        !self.host.is_empty() && !self.program.is_empty() && (self.is_certain || !self.process.is_empty())
     }
 
     fn write(&self, peer: IpAddr, time: Option<Timestamp>, out: &mut RequestBuilder) {
@@ -187,6 +199,7 @@ impl<'t> Message<'t> {
             self.priority.and_then(|priority| FACILITIES.get(usize::from(priority / 8))).unwrap_or(&""),
         );
         each("syslog.msgid", self.message_id);
+        each("syslog.event", self.event);
         structured_data(self.data, &mut |element, name, value| {
             let key = match id_key(name) {
                 Some(key) => key.to_owned(),
@@ -216,7 +229,12 @@ impl<'t> Message<'t> {
         };
         // rsyslog keeps the space that followed the tag.
         let text = text.strip_prefix(' ').unwrap_or(text).trim_start_matches('\u{feff}');
-        Some(Message { priority: None, time, host, program, process, message_id, data, text, is_certain: true })
+        let message = Message { time, host, process, message_id, data, text, is_certain: true, ..Message::default() };
+        // A relay takes the code of a device's event for the name of a program.
+        if program.starts_with('%') || device::is_event_code(program) {
+            return Some(Message { event: program, ..message });
+        }
+        Some(Message { program, ..message })
     }
 
     /// Reads `TIME HOST PROGRAM[PROCESS]: TEXT`. Senders leave out the host, the process or the colon, so a word that may also
@@ -251,14 +269,17 @@ impl<'t> Message<'t> {
             return Some(Message { host, program, process, text, is_certain, ..message });
         }
         // A level or a kind of event begins the text, so the word before it is the host.
-        let begins_text = tag.ends_with(':') && (tag.starts_with('%') || level::from_text(name).is_some());
+        let begins_text = tag.ends_with(':')
+            && (tag.starts_with('%') || device::is_event_code(name) || level::from_text(name).is_some());
         let has_plain_host = has_host && begins_text && !name.starts_with(char::is_lowercase);
         if !is_host_name(host) && !has_plain_host {
             return Some(message);
         }
         // Relaying a message of RFC 5424, rsyslog writes the tag without a colon.
         let is_bare_tag = is_program(program) && !text.is_empty() && tag.starts_with(char::is_lowercase);
-        Some(Message { host, program: if is_bare_tag { program } else { "" }, text: after_host, ..message })
+        // A daemon has written a device's message to a file.
+        let is_certain = tag.ends_with(':') && device::is_event_code(name) && after_host.contains('%') && !is_rfc3339;
+        Some(Message { host, program: if is_bare_tag { program } else { "" }, text: after_host, is_certain, ..message })
     }
 }
 
@@ -277,7 +298,7 @@ fn is_host_name(word: &str) -> bool {
 /// False for what begins a text instead: a level, JSON, a pair, or the kind of event that switches write as `%LINK-3-UPDOWN`.
 fn is_program(word: &str) -> bool {
     let is_level = word.bytes().all(|byte| byte.is_ascii_uppercase()) && level::from_text(word).is_some();
-    is_name(word) && !is_level && !word.contains(['%', '{', '"', '='])
+    is_name(word) && !is_level && !word.contains(['%', '{', '"', '=']) && !device::is_event_code(word)
 }
 
 /// Reads `<134>`.

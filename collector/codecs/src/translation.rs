@@ -375,6 +375,10 @@ impl<'w, 'o> Attributes<'w, 'o> {
         self.pair(key.as_bytes(), 2, |out| out.varint(any_value::INT, value.cast_unsigned()));
     }
 
+    pub(crate) fn double(&mut self, key: &str, value: f64) {
+        self.pair(key.as_bytes(), 9, |out| out.fixed64(any_value::DOUBLE, value.to_bits()));
+    }
+
     /// Appends a JSON value. The members of an object become attributes of their own, with a dot between the keys.
     pub(crate) fn json(&mut self, key: &str, value: &str) {
         if self.is_closed() {
@@ -394,9 +398,7 @@ impl<'w, 'o> Attributes<'w, 'o> {
             }
             Some(_) => match json::number(value) {
                 Value::Int(number) => self.int(key, number),
-                Value::Double(number) => {
-                    self.pair(key.as_bytes(), 9, |out| out.fixed64(any_value::DOUBLE, number.to_bits()))
-                }
+                Value::Double(number) => self.double(key, number),
                 _ => self.text(key, value),
             },
         }

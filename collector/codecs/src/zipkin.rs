@@ -22,6 +22,14 @@ use std::borrow::Cow;
 const STATUS_OK: u64 = 1;
 const STATUS_ERROR: u64 = 2;
 
+/// Zipkin has no resource, so senders put what describes their service into tags.
+const RESOURCE_TAGS: [&str; 5] = [
+    "service.version",
+    "service.namespace",
+    "service.instance.id",
+    "deployment.environment",
+    "deployment.environment.name",
+];
 /// Tags that are numbers in OpenTelemetry.
 const NUMBER_TAGS: [&[u8]; 3] = [b"http.status_code", b"http.response.status_code", b"rpc.grpc.status_code"];
 
@@ -82,10 +90,17 @@ impl<'a> Span<'a> {
     }
 
     fn write(&self, out: &mut RequestBuilder) -> Result<(), CodecError> {
-        let service_bytes = self.local.service.len() + self.remote.service.len();
+        let resource_tags = RESOURCE_TAGS.map(|key| (key, self.tag(key).unwrap_or_default()));
+        let tag_bytes: usize = resource_tags.iter().map(|(_, value)| value.len()).sum();
+        let service_bytes = self.local.service.len() + self.remote.service.len() + tag_bytes;
         let annotation_bytes = self.annotations.iter().map(|(_, value)| value.len()).max().unwrap_or(0);
         out.reserve_scratch(self.part_bytes + COPIES_OF_RESOURCE * service_bytes + COPIES_OF_LINE * annotation_bytes)?;
-        out.resource(|resource| resource.text(SERVICE_NAME, &text::lossy(&self.local.service)));
+        out.resource(|resource| {
+            resource.text(SERVICE_NAME, &text::lossy(&self.local.service));
+            for (key, value) in resource_tags {
+                resource.text(key, &text::lossy(value));
+            }
+        });
         // Annotations that are reported after a span has ended come without its time.
         let first_annotation = self.annotations.iter().map(|(time, _)| *time).min().unwrap_or(0);
         let start = if self.timestamp == 0 { first_annotation } else { self.timestamp };
@@ -118,6 +133,9 @@ impl<'a> Span<'a> {
 
     fn write_attributes(&self, out: &mut Attributes<'_, '_>) {
         for (key, value) in &self.tags {
+            if !value.is_empty() && RESOURCE_TAGS.iter().any(|known| known.as_bytes() == &**key) {
+                continue;
+            }
             let digits = if NUMBER_TAGS.contains(&&**key) { text::checked(value) } else { None };
             match digits.and_then(|digits| digits.parse().ok()) {
                 Some(number) => out.int(&text::lossy(key), number),

@@ -74,8 +74,8 @@ pub use service::{PROXIED_SERVICE_KEY, ServiceId, ServiceNames, UNNAMED_SERVICE,
 pub use severity::{Level, Severity};
 pub use signal::Signal;
 pub use span::{
-    AddedAttribute, AddedAttributes, CONNECT_CALL, DUPLICATE_CALL, SAMPLING_WEIGHT_MAX, Span, SpanKind, SpanStatus,
-    sampling_weight,
+    AddedAttribute, AddedAttributes, CONNECT_CALL, DUPLICATE_CALL, SAMPLE_RATE_KEY, SAMPLING_WEIGHT_MAX, Span,
+    SpanKind, SpanStatus, sampling_weight,
 };
 pub use stream::{Attributes, EntityRef, Stream};
 pub use telemetry::Telemetry;

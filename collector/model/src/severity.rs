@@ -51,7 +51,7 @@ impl Level {
     }
 
     /// Reads a level as people and libraries write it, in any case: also `warning`, `err`, `critical`, `panic`,
-    /// `notice`, `information`, `verbose`, and OpenTelemetry's 24 short names (`INFO2`).
+    /// `notice`, `information`, `verbose`, Korean names, and OpenTelemetry's 24 short names (`INFO2`).
     pub fn parse(text: &str) -> Option<Level> {
         // Folded on the stack, since this runs for each record. No name is longer.
         let mut folded = [0; 16];
@@ -70,6 +70,13 @@ impl Level {
             "warn" | "warning" => Level::Warn,
             "error" | "err" | "severe" => Level::Error,
             "fatal" | "critical" | "crit" | "alert" | "emergency" | "emerg" | "panic" => Level::Fatal,
+            // The names of `java.util.logging` and of PostgreSQL in Korean. 심각 is Java's SEVERE.
+            "추적" => Level::Trace,
+            "디버그" | "미세" => Level::Debug,
+            "정보" | "알림" => Level::Info,
+            "경고" | "주의" => Level::Warn,
+            "심각" | "오류" | "에러" => Level::Error,
+            "치명" | "치명적" | "치명적오류" => Level::Fatal,
             _ => return None,
         };
         Some(level)

@@ -51,6 +51,9 @@ pub fn sampling_weight(trace_state: &str) -> f64 {
 /// The most that one span counts for, so that sums of weights stay exact.
 pub const SAMPLING_WEIGHT_MAX: f64 = 16_777_216.0;
 
+/// The attribute of a log record or span that an ingestion rule has sampled. Its value, a double, is how many records it stands for.
+pub const SAMPLE_RATE_KEY: &str = "outrigger.sample_rate";
+
 /// The role of a span in a call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
 pub enum SpanKind {

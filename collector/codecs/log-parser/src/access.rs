@@ -1,12 +1,14 @@
 //! The fields of an access log: the common and combined formats of nginx and Apache, and HAProxy's `option httplog`.
 
 use crate::level;
+use crate::limits::LINE_FIELDS_MAX;
+use crate::names::id_key;
 
 /// The fields of a line, under the names that nginx has for most of them.
 #[derive(Debug)]
 pub struct AccessLine<'t> {
     /// The attributes whose values are texts.
-    pub texts: Vec<(&'static str, &'t str)>,
+    pub texts: Vec<(&'t str, &'t str)>,
     /// The attributes whose values are numbers.
     pub numbers: Vec<(&'static str, i64)>,
     /// The severity number that its status implies.
@@ -34,9 +36,33 @@ fn combined<'t>(client: &'t str, rest: &'t str) -> Option<AccessLine<'t>> {
     let mut found = with_status(request, level::status(words.next()?)?, words.next()?);
     found.texts.extend([("remote_addr", address), ("remote_user", user), ("vhost", host)]);
     if let Some((referer, rest)) = words.next().and_then(quoted) {
-        found.texts.extend([("referer", referer), ("user_agent", quoted(rest).map_or("", |(agent, _)| agent))]);
+        let (agent, rest) = quoted(rest).unwrap_or_default();
+        found.texts.extend([("referer", referer), ("user_agent", agent)]);
+        appended_fields(rest, &mut found.texts);
     }
     Some(found)
+}
+
+/// Reads what operators append to the combined format: pairs, and seconds with three decimals, which nginx's `$request_time` is.
+fn appended_fields<'t>(mut rest: &'t str, texts: &mut Vec<(&'t str, &'t str)>) {
+    for _ in 0..LINE_FIELDS_MAX {
+        let name = rest
+            .split_once('=')
+            .filter(|(key, _)| key.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_'));
+        let (key, written) = name.unwrap_or(("", rest));
+        let value;
+        (value, rest) = quoted(written).or_else(|| written.split_once(' ')).unwrap_or((written, ""));
+        let is_seconds =
+            matches!(value.as_bytes(), [.., b'.', _, _, _]) && value.len() < 10 && value.parse::<f64>().is_ok();
+        let key = if key.is_empty() && is_seconds { "request_time" } else { key };
+        // The ids of a trace become fields of the record itself.
+        if !key.is_empty() && id_key(key).is_none() && texts.iter().all(|(known, _)| *known != key) {
+            texts.push((key, value));
+        }
+        if rest.is_empty() {
+            return;
+        }
+    }
 }
 
 /// Reads `10.0.0.7:5000` and `front back/web1 0/0/1/2/3 200 5 - - ---- 1/1/0/0/0 0/0 "GET / HTTP/1.1"`.

@@ -36,8 +36,8 @@ const ABBREVIATIONS: [(&[&str], i32); 15] = [
     (&["NZST"], 12),
     (&["NZDT"], 13),
 ];
-/// The levels of `java.util.logging` and Tomcat in Korean.
-const KOREAN_LEVELS: [&str; 4] = ["정보", "경고", "심각", "오류"];
+/// What separates the parts of a date, or precedes it.
+const DATE_BORDERS: [char; 13] = ['-', '/', '.', ' ', ',', ':', '[', ']', '\t', '"', '<', '>', '|'];
 /// The client, the identity and the user of an access log, after the name of a virtual host.
 const WORDS_BEFORE_MAX: usize = 4;
 
@@ -94,7 +94,8 @@ fn around(line: &str, colon: usize, now: Timestamp) -> Option<HeaderTime> {
     let minute = after.get(1..3)?.parse().ok()?;
     let second = after.get(4..6)?.parse::<u32>().ok()?;
     let mut rest = after.get(6..)?;
-    let fraction = rest.strip_prefix(['.', ',']).map_or("", leading_digits);
+    let millis = rest.strip_prefix(':').map(leading_digits).filter(|digits| digits.len() == 3);
+    let fraction = rest.strip_prefix(['.', ',']).map(leading_digits).or(millis).unwrap_or("");
     rest = rest.get(fraction.len() + usize::from(!fraction.is_empty())..)?;
     let half = if hour <= 12 { half_of_day(rest) } else { None };
     let hour = half.map_or(hour, |(_, hours)| hour % 12 + hours);
@@ -114,26 +115,30 @@ fn around(line: &str, colon: usize, now: Timestamp) -> Option<HeaderTime> {
     };
     let shown = match year.or_else(|| last_year?.parse().ok()) {
         Some(year) => in_year(year)?,
-        None => {
-            let latest = now.saturating_add(AHEAD_MAX);
-            let year = DateTime::from_timestamp_nanos(latest.0).year();
-            // 29 February may be four years back.
-            (year - 4..=year).rev().filter_map(in_year).find(|time| *time <= latest)?
-        }
+        None => latest_year(now, in_year)?,
     };
     Some(HeaderTime { shown, zone, bytes: (start, line.len() - rest.len()) })
 }
 
+/// The latest of the times that `in_year` makes of a date without a year, unless it is still to come.
+pub(crate) fn latest_year(now: Timestamp, in_year: impl Fn(i32) -> Option<Timestamp>) -> Option<Timestamp> {
+    let latest = now.saturating_add(AHEAD_MAX);
+    let year = DateTime::from_timestamp_nanos(latest.0).year();
+    // 29 February may be four years back.
+    (year - 4..=year).rev().filter_map(in_year).find(|time| *time <= latest)
+}
+
 /// Reads ` AM` or ` pm`, but not ` AMQP`. Returns the text after it, and the hours that it adds.
-fn half_of_day(text: &str) -> Option<(&str, u32)> {
+pub(crate) fn half_of_day(text: &str) -> Option<(&str, u32)> {
     // Java and Node.js write a narrow no-break space.
-    let (name, rest) = text.strip_prefix([' ', '\u{202f}'])?.split_at_checked(2)?;
+    let text = text.strip_prefix([' ', '\u{202f}'])?;
+    let (name, rest) = text.split_at_checked(if text.starts_with('오') { "오전".len() } else { 2 })?;
     if rest.starts_with(char::is_alphanumeric) {
         return None;
     }
     match name {
-        "AM" | "am" => Some((rest, 0)),
-        "PM" | "pm" => Some((rest, 12)),
+        "AM" | "am" | "오전" => Some((rest, 0)),
+        "PM" | "pm" | "오후" => Some((rest, 12)),
         _ => None,
     }
 }
@@ -149,7 +154,7 @@ fn month_and_day(year: i32, first: u32, second: u32, now: Timestamp) -> (u32, u3
 /// Reads the date that a text ends with: its offset, year, month and day. A date of numbers with the year last is ambiguous, and
 /// counts only before a time with AM or PM.
 fn date_in(text: &str, has_half_of_day: bool, now: Timestamp) -> Option<(usize, Option<i32>, u32, u32)> {
-    let mut words = text.rsplit(['-', '/', '.', ' ', ',', ':', '[', '\t', '"', '<']).filter(|word| !word.is_empty());
+    let mut words = text.rsplit(DATE_BORDERS).filter(|word| !word.is_empty());
     let last = words.next()?;
     let second = words.next().unwrap_or("");
     let third = words.next().unwrap_or("");
@@ -205,8 +210,8 @@ fn parse_month_name(word: &str) -> Option<u32> {
     parse_month(word.as_bytes()).map(u32::from)
 }
 
-/// Reads `Z`, `+09:00`, ` +0900`, ` UTC` or ` GMT+9`, and returns the text after it.
-fn zone_in(text: &str) -> Option<(Zone, &str)> {
+/// Reads `Z`, `+09:00`, ` +0900`, ` UTC`, ` GMT+9` or ` Asia/Seoul`, and returns the text after it.
+pub(crate) fn zone_in(text: &str) -> Option<(Zone, &str)> {
     if let Some(rest) = text.strip_prefix('Z') {
         return Some((Zone::Utc, rest));
     }
@@ -222,9 +227,16 @@ fn zone_in(text: &str) -> Option<(Zone, &str)> {
         };
     }
     let text = text.strip_prefix(' ').unwrap_or(text);
-    let name = text.split([' ', ']', ':']).next().unwrap_or("");
+    let name = text.split([' ', ']', ':', '>', ',', '|']).next().unwrap_or("");
     if let Some((_, hours)) = ABBREVIATIONS.iter().find(|(names, _)| names.contains(&name)) {
         return Some((Zone::Fixed(hours * 3_600), text.get(name.len()..)?));
+    }
+    // PHP writes names such as `Asia/Seoul`.
+    if name.starts_with(|first: char| first.is_ascii_uppercase())
+        && name.contains('/')
+        && let Some(zone) = Zone::parse(name)
+    {
+        return Some((zone, text.get(name.len()..)?));
     }
     let length = match text.as_bytes() {
         [b'+' | b'-', b'0'..=b'1', b'0'..=b'9', b':', b'0'..=b'5', b'0'..=b'9', ..] => 6,
@@ -243,7 +255,7 @@ fn zone_in(text: &str) -> Option<(Zone, &str)> {
 }
 
 /// True for a text that may stand before the time of a line, which `after` follows.
-fn is_header(before: &str, after: &str) -> bool {
+pub(crate) fn is_header(before: &str, after: &str) -> bool {
     let mut words = before.trim_end_matches('[').split_ascii_whitespace();
     !before.starts_with([' ', '\t'])
         && words.clone().count() <= WORDS_BEFORE_MAX
@@ -257,7 +269,6 @@ fn is_prose(before: &str, after: &str, word: &str) -> bool {
     name.chars().all(|letter| letter.is_alphabetic() || matches!(letter, '_' | '\''))
         && name.bytes().any(|byte| byte.is_ascii_lowercase() || !byte.is_ascii())
         && !WEEKDAYS.contains(&name)
-        && !KOREAN_LEVELS.contains(&name)
         && level::from_text(name).is_none()
         && !(name.contains('_') && names_the_writer(before, after))
 }
@@ -270,6 +281,6 @@ fn names_the_writer(before: &str, after: &str) -> bool {
     before.contains('|') || level::from_text(next.trim_matches(['[', ']', ':'])).is_some()
 }
 
-fn leading_digits(text: &str) -> &str {
+pub(crate) fn leading_digits(text: &str) -> &str {
     text.split(|next: char| !next.is_ascii_digit()).next().unwrap_or("")
 }

@@ -4,9 +4,9 @@ use crate::limits::SEVERITY_TEXT_CHARGE_BYTES;
 use crate::severity;
 use model::Level;
 
-/// Names that only some loggers have: zap, winston, structlog, loguru, log15, PostgreSQL, NestJS, and the consoles of
+/// Names that only some loggers have: zap, winston, structlog, loguru, log15, PostgreSQL, MariaDB, NestJS, and the consoles of
 /// zerolog, Serilog and .NET.
-const OTHER_NAMES: [(&str, Level); 22] = [
+const OTHER_NAMES: [(&str, Level); 24] = [
     ("dpanic", Level::Error),
     ("exception", Level::Error),
     ("fail", Level::Error),
@@ -20,6 +20,8 @@ const OTHER_NAMES: [(&str, Level); 22] = [
     ("http", Level::Info),
     ("success", Level::Info),
     ("log", Level::Info),
+    ("로그", Level::Info),
+    ("note", Level::Info),
     ("debug1", Level::Debug),
     ("debug5", Level::Debug),
     ("dbg", Level::Debug),
@@ -41,6 +43,22 @@ pub fn from_text(text: &str) -> Option<u8> {
         },
     };
     level.map(|level| level.lowest().0)
+}
+
+/// Like [`from_text`], for a field that is known to hold a level. There a letter is enough, as are words with other meanings.
+pub fn from_field(text: &str) -> Option<u8> {
+    let level = match text {
+        "V" | "T" => Level::Trace,
+        "D" | "CONFIG" | "구성" => Level::Debug,
+        "I" | "System" => Level::Info,
+        "W" => Level::Warn,
+        "E" => Level::Error,
+        "F" => Level::Fatal,
+        // These begin a URL or a request's protocol.
+        "http" | "HTTP" => return None,
+        _ => return from_text(text),
+    };
+    Some(level.lowest().0)
 }
 
 /// The level of a number of pino and Bunyan.

@@ -13,7 +13,8 @@
 //! - the records stay within the memory that validation estimated. An exception or a stream that would not fit is left
 //!   out, and its text is still in the record.
 //!
-//! Start at [`fill`]. [`names`] lists what loggers call their fields.
+//! Start at [`fill`]. [`names`] lists what loggers call their fields. [`layout`] reads the lines of a file, with what its
+//! first lines have shown.
 #![deny(clippy::indexing_slicing)]
 
 pub mod access;
@@ -23,6 +24,7 @@ pub mod crash;
 mod exception;
 pub mod header_time;
 mod ids;
+pub mod layout;
 pub mod level;
 pub mod limits;
 mod line_reader;
@@ -33,10 +35,13 @@ mod reader;
 mod resource;
 pub mod severity;
 pub mod time;
+pub mod time_format;
 
 pub use bounds::Bounds;
 pub use line_reader::LineReader;
 pub use names::{id_key, is_level_key};
+pub use reader::{span_id, trace_id};
+pub use resource::{is_resource_key_of_lines, may_name_resource};
 
 use bounds::Allowance;
 use exception::Exceptions;

@@ -41,3 +41,18 @@ pub const LINE_IDS_BYTES_MAX: usize = 2_048;
 
 /// Most lines of a record before its stack trace; a later one is not recognised.
 pub const CRASH_LINES_BEFORE_MAX: usize = 64;
+
+/// The lines from which the layout of a file is learned, not counting indented ones.
+pub const LAYOUT_LINES: usize = 128;
+
+/// Most formats of times that are learned for one file. Lines in a further one have no time.
+pub const LAYOUT_FORMATS_MAX: usize = 4;
+
+/// With more lines than this for each time, a file is the plain output of a program, and its lines are not joined.
+pub const UNTIMED_LINES_PER_TIME_MAX: usize = 40;
+
+/// How far a time of day may go back, as at the end of summer time. A larger step passes midnight.
+pub const CLOCK_BACK_MAX: Duration = Duration::from_secs(65 * 60);
+
+/// How long after its time a line may reach its file and still show the writer's zone.
+pub const WRITE_DELAY_MAX: Duration = Duration::from_secs(5);

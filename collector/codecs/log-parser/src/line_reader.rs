@@ -3,7 +3,7 @@
 use crate::reader::{Reader, SentFields};
 use crate::time::Window;
 use basics::Timestamp;
-use model::{LineSyntax, Zone};
+use model::Zone;
 
 /// Reads single lines before they become records. Its buffers are reused.
 #[derive(Debug, Default)]
@@ -16,11 +16,8 @@ impl LineReader {
         self.0.severity().map(|(number, _)| number)
     }
 
-    /// The time of a line, whatever its age. A date without a year is at most two days after `now`.
-    pub fn time(&mut self, line: &str, zone: Zone, now: Timestamp) -> Option<Timestamp> {
-        if LineSyntax::new(line.as_bytes()) == LineSyntax::Plain {
-            return crate::header_time::find(line, now).map(|found| found.in_zone(zone));
-        }
+    /// The time of a line in JSON or logfmt, whatever its age. `zone` is that of times that name none.
+    pub fn time(&mut self, line: &str, zone: Zone) -> Option<Timestamp> {
         self.read(line, Window::any(zone));
         self.0.time.value.and_then(Timestamp::from_unsigned_nanos)
     }

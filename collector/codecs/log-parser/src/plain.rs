@@ -9,9 +9,27 @@ use crate::names::Meaning;
 
 /// Passes the fields of a line to `show`.
 pub(crate) fn read(line: &str, show: &mut dyn FnMut(Meaning, &str)) {
-    if let Some(name) = klog_level(line.as_bytes()) {
+    if let Some(name) = klog_level(line.as_bytes()).or_else(|| redis_level(line)).or_else(|| jeus_level(line)) {
         return show(Meaning::Level, name);
     }
+    let mut has_shown = false;
+    read_header(line, &mut |meaning, text| {
+        has_shown = true;
+        show(meaning, text);
+    });
+    if !has_shown && let Some(name) = level_on_second_line(line) {
+        show(Meaning::Level, name);
+    }
+}
+
+/// Whether a line states a level.
+pub(crate) fn has_level(line: &str) -> bool {
+    let mut is_found = false;
+    read(line, &mut |meaning, _| is_found |= meaning == Meaning::Level);
+    is_found
+}
+
+fn read_header(line: &str, show: &mut dyn FnMut(Meaning, &str)) {
     let mut rest = line;
     let mut previous = "";
     let mut time = "";
@@ -29,7 +47,7 @@ pub(crate) fn read(line: &str, show: &mut dyn FnMut(Meaning, &str)) {
         let Some((word, after)) = next_word(rest) else { return };
         if let Some(group) = word.strip_prefix('[').and_then(|word| word.strip_suffix(']')) {
             if let Some(name) = level_in_group(group) {
-                let later = if is_upper_case(name) { None } else { level_after_thread(after) };
+                let later = if is_upper_case(name) && name.is_ascii() { None } else { level_after_thread(after) };
                 return show(Meaning::Level, later.unwrap_or(name));
             }
             time = if has_time_of_day(group) { group } else { time };
@@ -37,6 +55,7 @@ pub(crate) fn read(line: &str, show: &mut dyn FnMut(Meaning, &str)) {
         } else if word.starts_with(|first: char| first.is_ascii_digit()) {
             // zerolog's console omits the seconds.
             has_clock |= matches!(word.as_bytes(), [.., b':', _, _, b'A' | b'P', b'M']);
+            has_clock |= index == 0 && is_unix_time(word);
         } else if let Some((key, value)) = word.split_once('=')
             && has_clock
         {
@@ -52,7 +71,9 @@ pub(crate) fn read(line: &str, show: &mut dyn FnMut(Meaning, &str)) {
             let name = of_channel.unwrap_or(label);
             let is_upper_case = is_upper_case(name);
             let is_labelled = name.len() < word.len() && (is_upper_case || LABELS.contains(&name));
-            let is_set_apart = is_upper_case || is_after_tab && after.starts_with('\t');
+            // Korean has no upper case, and 오류 also begins sentences.
+            let is_marked = name.is_ascii() || after.trim_start().starts_with(['[', '|', '-']);
+            let is_set_apart = is_upper_case && is_marked || is_after_tab && after.starts_with('\t');
             let is_before_date = index == 0 && is_upper_case && starts_with_date(after.trim_start());
             if (is_labelled && (index == 0 || has_clock) || is_set_apart && has_clock || is_before_date)
                 && is_level(name)
@@ -140,9 +161,15 @@ fn starts_with_date(text: &str) -> bool {
     matches!(text.trim_start_matches('[').as_bytes(), [b'2', b'0'..=b'9', _, _, b'-' | b'/', b'0' | b'1', ..])
 }
 
+/// Most lines begin with a date, so the first ten digits are checked before the number is read.
+fn is_unix_time(word: &str) -> bool {
+    word.as_bytes().get(..10).is_some_and(|start| start.iter().all(u8::is_ascii_digit))
+        && crate::time::from_number(word).is_some()
+}
+
 /// True for the name of a level, except those that more often name a thread or a component.
 fn is_level(name: &str) -> bool {
-    name.starts_with(|first: char| first.is_ascii_alphabetic())
+    name.starts_with(char::is_alphabetic)
         && !["http", "success", "exception"].iter().any(|other| other.eq_ignore_ascii_case(name))
         && (name == "LOG" || !name.eq_ignore_ascii_case("log"))
         && level::from_text(name).is_some()
@@ -168,7 +195,7 @@ fn level_after_thread(mut rest: &str) -> Option<&str> {
         let (word, after) = next_word(rest.trim_start_matches(' '))?;
         let group = word.strip_prefix('[').and_then(|word| word.strip_suffix(']'));
         let name = group.map_or(word, str::trim);
-        if is_upper_case(name) && is_level(name) {
+        if is_upper_case(name) && name.is_ascii() && is_level(name) {
             return Some(name);
         }
         rest = group.and(Some(after))?;
@@ -182,6 +209,38 @@ fn klog_level(line: &[u8]) -> Option<&'static str> {
         return None;
     };
     ["INFO", "WARNING", "ERROR", "FATAL"].into_iter().find(|name| name.as_bytes().first() == Some(letter))
+}
+
+/// The level of `7:M 25 Dec 2026 10:30:00.123 # text`, as Redis and Valkey mark it.
+fn redis_level(line: &str) -> Option<&'static str> {
+    let role = line.trim_start_matches(|digit: char| digit.is_ascii_digit()).strip_prefix(':')?;
+    if role.starts_with("signal-handler (") {
+        return Some("warning");
+    }
+    let mut words = role.strip_prefix(['M', 'S', 'C', 'X'])?.strip_prefix(' ')?.split(' ');
+    words.by_ref().take(4).find(|word| has_time_of_day(word))?;
+    match words.next()? {
+        "#" => Some("warning"),
+        "*" => Some("notice"),
+        "-" | "." => Some("debug"),
+        _ => None,
+    }
+}
+
+/// The level of `[2026.12.25 10:30:00][0] [server1-3]`. JEUS numbers the levels of `java.util.logging`.
+fn jeus_level(line: &str) -> Option<&'static str> {
+    let [b'[', _, _, _, _, b'.', _, _, b'.', ..] = line.as_bytes() else { return None };
+    let (_, rest) = next_word(line)?;
+    let [b'[', number @ b'0'..=b'6', b']', b' ', b'[', ..] = rest.as_bytes() else { return None };
+    ["SEVERE", "WARNING", "INFO", "FINE", "FINE", "FINER", "FINEST"].get(usize::from(number - b'0')).copied()
+}
+
+/// The level of a record whose first line has only its time and its source, as `java.util.logging` writes by default.
+fn level_on_second_line(text: &str) -> Option<&str> {
+    let (header, _) = text.split_at(text.floor_char_boundary(2 * LINE_HEADER_BYTES_MAX));
+    let (first, second) = header.split_once('\n')?;
+    let (name, _) = second.split_once(": ")?;
+    (is_upper_case(name) && is_level(name) && has_time_of_day(first)).then_some(name)
 }
 
 /// Reads the access log of nginx, Envoy or Istio from its request on: `GET / HTTP/1.1" 503 UF …`.

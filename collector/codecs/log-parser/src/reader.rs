@@ -536,7 +536,7 @@ fn starts_with_pair(text: &str) -> bool {
 }
 
 /// Reads 32 hexadecimal digits, the 16 of Zipkin's short ids, or Google's `projects/NAME/traces/ID`.
-fn trace_id(text: &str) -> Option<[u8; 16]> {
+pub fn trace_id(text: &str) -> Option<[u8; 16]> {
     let digits = if text.len() > 32 { text.rsplit_once("/traces/")?.1 } else { text };
     digits
         .parse::<TraceId>()
@@ -545,6 +545,7 @@ fn trace_id(text: &str) -> Option<[u8; 16]> {
         .or_else(|| span_id(digits).map(|low| u128::from(u64::from_be_bytes(low)).to_be_bytes()))
 }
 
-fn span_id(text: &str) -> Option<[u8; 8]> {
+/// Reads 16 hexadecimal digits.
+pub fn span_id(text: &str) -> Option<[u8; 8]> {
     text.parse::<SpanId>().ok().map(|id| *id.bytes())
 }

@@ -40,6 +40,20 @@ const NAMING: [Text; 7] = [
     Text::ServiceAnnotation,
 ];
 
+/// The attributes that name the workload of a pod.
+const WORKLOAD_KEYS: [&str; 4] =
+    ["k8s.deployment.name", "k8s.cronjob.name", "k8s.daemonset.name", "k8s.statefulset.name"];
+
+/// False for a line that certainly adds nothing to its resource.
+pub fn may_name_resource(line: &str) -> bool {
+    line.contains("service") || line.contains("kubernetes")
+}
+
+/// Whether a line can add this attribute to its resource.
+pub fn is_resource_key_of_lines(key: &str) -> bool {
+    key == SERVICE_NAME || WORKLOAD_KEYS.contains(&key) || ATTRIBUTES.iter().any(|(_, known)| *known == key)
+}
+
 /// The streams that were added to a request.
 #[derive(Debug, Default)]
 pub(crate) struct Resources {

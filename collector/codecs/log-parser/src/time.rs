@@ -137,7 +137,7 @@ pub fn parse_month(name: &[u8]) -> Option<u8> {
 }
 
 /// The count of whole digits tells the unit, from the year 2001 to 2262.
-fn from_number(text: &str) -> Option<Timestamp> {
+pub(crate) fn from_number(text: &str) -> Option<Timestamp> {
     let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
     let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
     let whole_digits = whole.len().checked_add(exponent.parse().ok()?)?;

@@ -69,6 +69,18 @@ pub fn secrets_in_text(rules: &[&MaskRule], text: &str, report: &mut dyn FnMut(&
     secrets::report_marked(text.as_bytes(), &marks, report);
 }
 
+/// Like [`secrets_in_text`], for the text of an attribute with this key.
+pub fn secrets_in_field(rules: &[&MaskRule], key: &str, text: &str, report: &mut dyn FnMut(&str)) {
+    let mut searcher = text::Searcher::new(rules);
+    let rule = searcher.enter(key.as_bytes());
+    if rule.and_then(|rule| searcher.rule_of_value(rule, text.as_bytes(), harmless::ValueContext::Field)).is_some() {
+        return secrets::report_text(text.as_bytes(), report);
+    }
+    let mut marks = Vec::new();
+    searcher.mark(text.as_bytes(), &mut marks);
+    secrets::report_marked(text.as_bytes(), &marks, report);
+}
+
 /// Calls `each` with the pieces of a masked request around the tags of its markers, which differ from process to process.
 pub fn without_tags(message: &[u8], mut each: impl FnMut(&[u8])) {
     let mut from = 0;

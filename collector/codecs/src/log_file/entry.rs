@@ -1,9 +1,9 @@
 //! A line of a file without its wrapper, and the record that it becomes.
 
-use super::{Origin, journal};
+use super::{Origin, journal, slow_query, w3c};
 use crate::syslog::{self, Message};
 use crate::translation::document::Document;
-use crate::translation::{HOST_NAME, RequestBuilder, SERVICE_NAME};
+use crate::translation::{Attributes, HOST_NAME, LogRecord, RequestBuilder, SERVICE_NAME};
 use basics::Timestamp;
 use model::{LineSyntax, Zone, json};
 
@@ -16,6 +16,8 @@ pub(super) struct Entry {
     pub(super) read_at: Option<Timestamp>,
     /// The name of a syslog severity.
     pub(super) priority: &'static str,
+    /// The severity number, if only the layout of its file shows it.
+    pub(super) severity: Option<u8>,
     pub(super) program: String,
     pub(super) process: String,
     pub(super) host: String,
@@ -36,6 +38,14 @@ pub(super) enum Wrapper {
     Syslog {
         fields: Vec<(String, String)>,
     },
+    /// The prefix of `docker compose logs`.
+    Compose {
+        container: String,
+    },
+    /// A row of the W3C format.
+    Columns {
+        fields: Vec<(String, String)>,
+    },
     /// An object of `journalctl -o json`.
     Journal {
         object: String,
@@ -54,9 +64,17 @@ impl Entry {
         opened.unwrap_or_else(|| Entry { text: line.to_owned(), ..Entry::default() })
     }
 
-    /// 1 for a container's standard error, and 0 for everything else.
-    pub(super) fn lane(&self) -> usize {
-        usize::from(matches!(self.wrapper, Wrapper::Container { is_stderr: true, .. }))
+    /// Tells apart the streams that a file interleaves.
+    pub(super) fn writer_name(&self) -> &str {
+        match &self.wrapper {
+            Wrapper::Container { is_stderr: true, .. } => "stderr",
+            Wrapper::Compose { container } => container,
+            Wrapper::None
+            | Wrapper::Container { .. }
+            | Wrapper::Syslog { .. }
+            | Wrapper::Journal { .. }
+            | Wrapper::Columns { .. } => "",
+        }
     }
 
     /// True when a later line comes from the same process. A line without a wrapper may continue any.
@@ -68,7 +86,7 @@ impl Entry {
     pub(super) fn write(&self, origin: &Origin, out: &mut RequestBuilder) {
         let text = self.text.trim_end();
         let is_document = LineSyntax::new(text.as_bytes()) == LineSyntax::Json
-            && matches!(self.wrapper, Wrapper::None | Wrapper::Container { .. });
+            && matches!(self.wrapper, Wrapper::None | Wrapper::Container { .. } | Wrapper::Compose { .. });
         let document = is_document.then(|| Document::read(text));
         out.resource(|resource| {
             match (origin.service_for(&self.program), &document) {
@@ -85,24 +103,37 @@ impl Entry {
                     json::members(attributes, &mut |key, value| resource.json(&json::unescaped(key), value));
                 }
                 Wrapper::Journal { object, .. } => journal::describe(object, resource),
-                Wrapper::None | Wrapper::Syslog { .. } => {}
+                Wrapper::Compose { container } => resource.text("container.name", container),
+                Wrapper::None | Wrapper::Syslog { .. } | Wrapper::Columns { .. } => {}
             }
         });
         if let Some(document) = document {
             return document.write(self.time, out);
         }
-        out.line(self.time, self.priority, text, |attributes| {
-            match &self.wrapper {
-                Wrapper::Syslog { fields } => {
-                    for (key, value) in fields {
-                        attributes.text(key, value);
-                    }
-                }
-                Wrapper::Journal { object, .. } => journal::write_fields(object, attributes),
-                Wrapper::None | Wrapper::Container { .. } => {}
+        match self.severity {
+            Some(severity) if self.priority.is_empty() => {
+                let record = LogRecord { time: self.time, severity, severity_text: "", body: text.as_bytes() };
+                out.log(record, |attributes| self.write_fields(attributes));
             }
-            syslog::write_process(&self.process, attributes);
-        });
+            Some(_) | None => out.line(self.time, self.priority, text, |attributes| self.write_fields(attributes)),
+        }
+    }
+
+    fn write_fields(&self, attributes: &mut Attributes<'_, '_>) {
+        match &self.wrapper {
+            Wrapper::Syslog { fields } => {
+                for (key, value) in fields {
+                    attributes.text(key, value);
+                }
+            }
+            Wrapper::Journal { object, .. } => journal::write_fields(object, attributes),
+            Wrapper::Columns { fields } => w3c::write_fields(fields, attributes),
+            Wrapper::None | Wrapper::Container { .. } | Wrapper::Compose { .. } => {}
+        }
+        if slow_query::is_start(&self.text) {
+            slow_query::write_fields(&self.text, attributes);
+        }
+        syslog::write_process(&self.process, attributes);
     }
 }
 
@@ -161,6 +192,7 @@ fn syslog(line: &str, zone: Zone, now: Timestamp) -> Option<Entry> {
         text: syslog::unescaped(message.text).into_owned(),
         time: message.time.map(|time| time.in_zone(zone)),
         read_at: None,
+        severity: None,
         priority: message.severity(),
         program: message.program.to_owned(),
         process: message.process.to_owned(),

@@ -1,4 +1,4 @@
-//! Decides whether a line continues the record before it.
+//! Decides whether a line continues the record before it as part of a stack trace.
 //!
 //! An indented or blank line always does. Any other needs a reason, so that the plain output of a program stays one record a line.
 //! A stack trace continues a warning or an error, which usually announces it. After any other line it is a record of its own.
@@ -30,6 +30,9 @@ const WITHIN_GO: [&str; 6] =
 /// Python prints nothing after a message, so only these further lines of PostgreSQL's and SQLAlchemy's errors are known to be in one.
 const WITHIN_SQL_ERRORS: [&str; 7] =
     ["DETAIL:  ", "HINT:  ", "CONTEXT:  ", "LINE ", "[SQL: ", "[parameters: ", "(Background on this error"];
+/// How shells and the JVM report that a process has died.
+const DEATHS: [&str; 5] =
+    ["Segmentation fault", "Aborted", "Killed", "# A fatal error has been detected", "# There is insufficient memory"];
 const PYTHON_CHAINS: [&str; 2] = ["During handling of the above exception", "The above exception was the direct cause"];
 
 /// Where in a stack trace the last line of a record is.
@@ -174,6 +177,15 @@ impl Trace {
             | Trace::Go => self,
         }
     }
+}
+
+/// Whether a runtime or a shell, and not a logger, begins a report with this line.
+pub(super) fn begins_crash(line: &str) -> bool {
+    crash::uncaught(line, "").is_some()
+        || crash::is_traceback(line)
+        || crash::is_node_location(line)
+        || crash::headline(line).is_some()
+        || starts_with_any(line, &DEATHS)
 }
 
 /// Whether a line has one of the given prefixes.

@@ -2,6 +2,8 @@
 
 use crate::service_name;
 use crate::translation::Attributes;
+use basics::Timestamp;
+use log_parser::layout::date_in_name;
 use log_parser::pod_name;
 
 /// The resource of a file's records.
@@ -11,6 +13,8 @@ pub struct Origin {
     service: Option<String>,
     /// The service of records that name none.
     file_service: String,
+    /// The midnight of a date in the file's name, read as UTC.
+    date: Option<Timestamp>,
     attributes: Vec<(String, String)>,
 }
 
@@ -20,6 +24,7 @@ impl Origin {
         let mut origin = Origin {
             service: service.map(str::to_owned),
             file_service: service_name::from_path(path).to_owned(),
+            date: path.rsplit('/').next().and_then(date_in_name),
             attributes,
         };
         let mut add = |key: &str, value: &str| origin.attributes.push((key.to_owned(), value.to_owned()));
@@ -38,6 +43,10 @@ impl Origin {
     /// The service of a line of this program; `None` if neither the user, the path nor a wrapper names one.
     pub(super) fn service_for<'a>(&'a self, program: &'a str) -> Option<&'a str> {
         self.service.as_deref().or(Some(program).filter(|program| !program.is_empty()))
+    }
+
+    pub(super) fn date(&self) -> Option<Timestamp> {
+        self.date
     }
 
     pub(super) fn file_service(&self) -> &str {

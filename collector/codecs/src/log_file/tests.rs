@@ -1,3 +1,6 @@
+mod formats;
+mod layouts;
+
 use super::*;
 use crate::tests::translated::{CRASHES, builder, logs, with_ids};
 use proptest::prelude::*;
@@ -5,7 +8,7 @@ use proptest::prelude::*;
 const SEOUL: Zone = Zone::Fixed(9 * 3600);
 
 fn read(path: &str, text: &str, step: usize) -> Vec<String> {
-    let mut file = LogFile::new(Origin::new(path, None, Vec::new()), SEOUL, None, 0);
+    let mut file = LogFile::new(Origin::new(path, None, Vec::new()), FileSettings::in_zone(SEOUL), None, 0);
     let mut out = builder();
     for piece in with_ids(text).as_bytes().chunks(step) {
         file.push(piece, &mut out);
@@ -52,7 +55,8 @@ fn an_exception_has_its_own_type_and_the_first_line_of_its_message() {
         ),
         (logged(chain.join("\n\n")), "orm.IntegrityError", "duplicate"),
     ] {
-        let records = read("/a.log", &format!("{text}\nthe next line\n"), 7);
+        let next = if text.starts_with("2027") { "2027-01-15 16:59:01,000 INFO next" } else { "the next line" };
+        let records = read("/a.log", &format!("{text}\n{next}\n"), 7);
         let want = format!("{text} {{exception.type={kind} exception.message={message} stack of");
         assert!(matches!(&records[..], [first, _] if first.contains(&want)), "{records:#?}");
     }
@@ -120,14 +124,13 @@ fn each_line_keeps_its_own_time() {
 }
 
 #[test]
-fn a_line_without_a_time_has_that_of_the_line_before() {
+fn a_line_without_a_time_continues_the_record_and_a_crash_has_its_time() {
     check(
-        "starting\r\n\n2027-01-15T07:00:00Z up\ntoken expires at 2030-01-01 10:00:00\nlast",
+        "starting\r\n\n2027-01-15T07:00:00Z up\ntoken expires at 2030-01-01 10:00:00\nKilled",
         &[
             "{shop} starting",
-            "07:00:00Z {shop} 2027-01-15T07:00:00Z up",
-            "07:00:00Z {shop} token expires at 2030-01-01 10:00:00",
-            "07:00:00Z {shop} last",
+            "07:00:00Z {shop} 2027-01-15T07:00:00Z up\ntoken expires at 2030-01-01 10:00:00",
+            "07:00:00Z {shop} Killed",
         ],
     );
 }
@@ -173,7 +176,7 @@ fn a_stack_trace_continues_the_error_that_announces_it() {
     let java =
         "\norg.shop.Declined: no card\nfor order 7\n\tat a.B(B.java:1)\nCaused by: java.io.IOException\n\t... 3 more";
     for (stack, kind) in [(python, "KeyError"), (java, "org.shop.Declined")] {
-        let records = read("/a.log", &format!("2027-01-15 16:59:00,123 ERROR failed\n{stack}\nprinted\n"), 50);
+        let records = read("/a.log", &format!("2027-01-15 16:59:00,123 ERROR failed\n{stack}\npanic: no\n"), 50);
         assert!(
             records.len() == 2 && records.concat().contains(&format!("failed\n{stack} {{exception.type={kind} ")),
             "{records:#?}"
@@ -253,11 +256,11 @@ proptest! {
         stop in any::<proptest::sample::Index>(),
     ) {
         let text: String = lines.iter().map(|line| format!("{line}\n")).collect();
-        let mut file = LogFile::new(Origin::new("/a.log", None, Vec::new()), SEOUL, None, 0);
+        let mut file = LogFile::new(Origin::new("/a.log", None, Vec::new()), FileSettings::in_zone(SEOUL), None, 0);
         let mut out = builder();
         file.push(text.as_bytes().get(..stop.index(text.len() + 1)).unwrap(), &mut out);
         let offset = file.written_offset();
-        let mut file = LogFile::new(Origin::new("/a.log", None, Vec::new()), SEOUL, None, offset);
+        let mut file = LogFile::new(Origin::new("/a.log", None, Vec::new()), FileSettings::in_zone(SEOUL), None, offset);
         file.push(text.as_bytes().get(usize::try_from(offset).unwrap()..).unwrap(), &mut out);
         file.finish(&mut out);
         let records: Vec<String> = logs(out).iter().map(|record| record.replace(" log.file.path=/a.log", "")).collect();
@@ -267,17 +270,19 @@ proptest! {
 
 #[test]
 fn a_line_that_is_written_later_has_the_time_of_reading() {
-    let mut file = LogFile::new(Origin::new("", None, Vec::new()), SEOUL, None, 0);
+    let mut file = LogFile::new(Origin::new("", None, Vec::new()), FileSettings::in_zone(SEOUL), None, 0);
     let mut out = builder();
     file.push(b"banner\n2027-01-15T04:00:00Z INFO started\nready\n", &mut out);
+    file.flush(&mut out);
     file.note_later_write(Timestamp::parse_rfc3339("2027-01-15T07:00:00Z").unwrap());
     file.push(b"cannot pay\n2027-01-15T07:00:01Z INFO started\nready\n", &mut out);
+    file.flush(&mut out);
     file.note_later_write(Timestamp::parse_rfc3339("2027-01-15T07:30:00Z").unwrap());
     file.push(b"killed\n", &mut out);
     file.finish(&mut out);
     let records = logs(out);
     let times: Vec<&str> = records.iter().map(|record| record.split_at(8).0).collect();
-    assert_eq!(times, ["04:00:00", "04:00:00", "04:00:00", "07:00:00", "07:00:01", "07:00:01", "07:30:00"]);
+    assert_eq!(times, ["04:00:00", "04:00:00", "07:00:00", "07:00:01", "07:30:00"]);
     assert_eq!(file.take_counts().untimed, 2);
 }
 
@@ -311,7 +316,8 @@ fn a_date_that_a_line_talks_about_is_not_its_time() {
         ["만료 시각 2026-01-01 10:00:00", "created_at: 2026-01-01 10:00:00", "2030-01-01 10:00:00 is the deadline"]
     {
         let records = read("/a.log", &format!("2027-01-15T07:00:00Z up\n{line}\n"), 7);
-        assert_eq!(records.last().unwrap(), &format!("07:00:00Z {{a}} {line}"));
+        let last = records.last().unwrap();
+        assert!(last.starts_with("07:00:00Z {a} ") && last.ends_with(line), "{records:?}");
     }
 }
 

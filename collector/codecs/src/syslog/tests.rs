@@ -182,3 +182,34 @@ proptest! {
         prop_assert_eq!(framed(stream.as_bytes(), step), framed(stream.as_bytes(), 1_000));
     }
 }
+
+#[test]
+fn a_network_device_keeps_its_host_and_time_and_its_event_is_no_service() {
+    let link = "%LINK-3-UPDOWN: Interface Gi0/1, changed state to down";
+    for (frame, host, text) in [
+        ("41: sw-1: Jan 15 07:59:00.000: ", "sw-1", link),
+        ("1041: sw-1: 000123: Jan 15 2027 16:59:00 KST: ", "sw-1", link),
+        ("41: .Jan 15 07:59:00: ", "10.0.0.9", link),
+        ("sw-1: 2027 Jan 15 07:59:00 UTC: ", "sw-1", "%ETHPORT-5-IF_DOWN: Interface Ethernet1/1 is down"),
+        ("Jan 15 2027 07:59:00 fw-1 : ", "fw-1", "%ASA-3-106014: Deny inbound icmp"),
+        ("Jan 15 2027 07:59:00 core-1 ", "core-1", "%%01IFNET/4/LINK_STATE(l)[3]: down"),
+        ("Jan 15 07:59:00 2027 core-1 ", "core-1", "%%10IFNET/3/PHY_UPDOWN: down"),
+        ("Jan 15 07:59:00 srx-1 ", "srx-1", "RT_FLOW_SESSION_DENY: session denied"),
+        ("", "fw-1", r#"date=2027-01-15 time=16:59:00 devname="fw-1" tz="+0900" action="deny""#),
+    ] {
+        check(&format!("<11>{frame}{text}"), &format!("07:59:00Z error {{syslog {host}}} {text}"));
+    }
+}
+
+#[test]
+fn the_time_of_a_device_whose_clock_was_never_set_stays_in_the_text() {
+    let text = "7: sw-1: *Mar  1 00:04:11.272: %SYS-5-CONFIG_I: Configured";
+    check(&format!("<11>{text}"), &format!("error {{syslog sw-1}} {text}"));
+}
+
+#[test]
+fn an_event_in_the_place_of_the_program_is_an_attribute_but_a_name_in_upper_case_is_a_program() {
+    let want = "07:59:00Z error {syslog sw-1} down {syslog.msgid=7 syslog.event=IFNET/4/LINK_STATE}";
+    check("<11>1 2027-01-15T07:59:00Z sw-1 IFNET/4/LINK_STATE - 7 - down", want);
+    check("<11>Jan 15 07:59:00 web-1 ORDER_API: no card", "07:59:00Z error {ORDER_API web-1} no card");
+}

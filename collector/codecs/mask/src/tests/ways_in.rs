@@ -2,7 +2,7 @@
 
 use crate::fuzz::RECEIVED;
 use crate::{MaskJob, MaskRule, Preset, RequestForm, mask_request};
-use codecs::log_file::{LogFile, Origin};
+use codecs::log_file::{FileSettings, LogFile, Origin};
 use codecs::syslog::{MessageBatch, SenderZone, SenderZones};
 use codecs::translation::RequestBuilder;
 use codecs::{elasticsearch, loki, zipkin};
@@ -102,7 +102,8 @@ fn bulk(document: &Value) -> Vec<u8> {
 
 fn file(line: &str) -> Vec<u8> {
     translated(|out| {
-        let mut file = LogFile::new(Origin::new("shop.log", None, Vec::new()), Zone::Utc, None, 0);
+        let mut file =
+            LogFile::new(Origin::new("shop.log", None, Vec::new()), FileSettings::in_zone(Zone::Utc), None, 0);
         file.push(format!("{line}\n").as_bytes(), out);
         file.finish(out);
     })

@@ -1,0 +1,148 @@
+//! Files in a format that is drawn from a seed: every event must be one record, with its time and its level.
+
+use super::*;
+use crate::tests::translated::stored;
+use chrono::DateTime;
+use model::{Level, Severity, Signal};
+use proptest::sample::select;
+
+const SECOND: i64 = 1_000_000_000;
+/// Formats of `strftime`. Without a date, a line has only its time of day.
+const DATES: &[&str] = &[
+    "",
+    "%Y-%m-%d ",
+    "%Y/%m/%d ",
+    "%Y.%m.%d-",
+    "%Y%m%d ",
+    "%Y%m%d-",
+    "%y/%m/%d ",
+    "%y%m%d ",
+    "%d.%m.%Y ",
+    "%d/%m/%y ",
+    "%m/%d/%Y ",
+    "%m-%d ",
+    "%d-%b-%Y ",
+    "%d %b %Y ",
+    "%b-%d-%y ",
+    "%b %d ",
+    "%Y년 %m월 %d일 ",
+];
+const CLOCKS: &[&str] = &["%H:%M:%S", "%H:%M:%S%.3f", "%H:%M:%S,%3f", "%H:%M:%S%.6f"];
+const HEADERS: &[&str] = &[
+    "TIME LEVEL ",
+    "TIME [LEVEL] shop.Pay: ",
+    "[TIME] [LEVEL] ",
+    "TIME [http-nio-8080-exec-3] LEVEL shop.Pay - ",
+    "TIME  4711  4712 LEVEL Pay: ",
+    "TIME|LEVEL|till-3|",
+    "TIME\tLEVEL\tpay.go:7\t",
+    "[LEVEL] TIME ",
+    "LEVEL TIME [main] ",
+    "TIME:LEVEL:root:",
+    "TIME:root:LEVEL:",
+    "TIME-LEVEL-root-",
+    "<LEVEL>TIME ",
+    "[main]TIME LEVEL ",
+];
+const LEVELS: [Level; 3] = [Level::Info, Level::Warn, Level::Error];
+const LEVEL_NAMES: &[[&str; 3]] =
+    &[["INFO", "WARN", "ERROR"], ["INFO", "WARNING", "SEVERE"], ["정보", "경고", "심각"], ["I", "W", "E"]];
+const MESSAGES: &[&str] = &[
+    "order 7 accepted",
+    "주문 7 접수",
+    "token expires at 2027-03-01 10:00:00",
+    "cannot run select *\nfrom orders\nwhere id = 7",
+    "response:\n<order>\n  <id>7</id>\n</order>",
+    "totals\n\n12 of 30 done\n- tea: 3",
+    "took 10:00 minutes\nsee 10.2.3.4:8080",
+];
+
+#[derive(Debug, Clone)]
+struct Event {
+    /// The seconds since the event before it.
+    pause: i64,
+    level: usize,
+    message: &'static str,
+}
+
+fn event() -> impl Strategy<Value = Event> {
+    let pause = prop_oneof![8 => 0..30i64, 1 => 0..6 * 3_600i64];
+    (pause, 0..LEVELS.len(), select(MESSAGES)).prop_map(|(pause, level, message)| Event { pause, level, message })
+}
+
+/// Reads a file as `outrigger send` does, and returns the time, level and body of each record.
+fn read_file(text: &str, modified: Timestamp, chunk_bytes: usize) -> Vec<(Timestamp, Option<Level>, String)> {
+    let origin = Origin::new("/shop.log", None, Vec::new());
+    let mut file = LogFile::new(origin, FileSettings::in_zone(SEOUL), Some(modified), 0);
+    file.learn(text.as_bytes(), modified);
+    file.look_ahead(text.as_bytes(), modified);
+    file.anchor(modified);
+    let mut out = builder();
+    for chunk in text.as_bytes().chunks(chunk_bytes) {
+        file.push(chunk, &mut out);
+    }
+    file.finish(&mut out);
+    let (batch, _) = stored(Signal::Logs, out);
+    let mut records = Vec::new();
+    for (row, time) in batch.time_unix_nano.iter().enumerate() {
+        let level = batch.severity.get(row).and_then(|number| Severity(*number).level());
+        records.push((Timestamp(time.cast_signed()), level, batch.body.get(row).to_owned()));
+    }
+    records
+}
+
+proptest! {
+    #![proptest_config(testkit::random_cases::costly_cases(6_400))]
+
+    #[test]
+    fn each_event_is_one_record_with_its_time_and_level(
+        (date, clock, header, names) in (select(DATES), select(CLOCKS), select(HEADERS), select(LEVEL_NAMES)),
+        events in prop::collection::vec(event(), 6..40),
+        age_seconds in 0..400 * 86_400i64,
+        chunk_bytes in 1..4_000usize,
+    ) {
+        let modified = Timestamp(builder().now().0 - age_seconds * SECOND);
+        let mut time = modified.0 - events.iter().map(|event| event.pause * SECOND).sum::<i64>();
+        let mut text = String::new();
+        let mut want = Vec::new();
+        for event in &events {
+            time += event.pause * SECOND;
+            let in_seoul = DateTime::from_timestamp_nanos(time + 9 * 3_600 * SECOND);
+            let shown = in_seoul.format(&format!("{date}{clock}")).to_string();
+            let body = header.replace("TIME", &shown).replace("LEVEL", names[event.level]) + event.message;
+            text.extend([&body, "\n"]);
+            want.push((Timestamp(time), Some(LEVELS[event.level]), body));
+        }
+        // A column that always holds `E` or `W` could be anything.
+        prop_assume!(events.iter().any(|event| event.level != events[0].level));
+        let records = read_file(&text, modified, chunk_bytes);
+        for (record, want) in records.iter().zip(&want) {
+            prop_assert_eq!(record, want, "in\n{}", text);
+        }
+        prop_assert_eq!(records.len(), want.len());
+    }
+}
+
+#[test]
+fn a_copy_without_dates_takes_the_date_from_its_name() {
+    let copied = builder().now();
+    let text = b"23:59:00.000 [main] INFO a -- late\n00:01:00.000 [main] INFO a -- early\n";
+    let origin = Origin::new("/shop.2027-01-10.log", None, Vec::new());
+    let mut file = LogFile::new(origin, FileSettings::in_zone(SEOUL), Some(copied), 0);
+    file.learn(text, copied);
+    file.look_ahead(text, copied);
+    file.anchor(copied);
+    let mut out = builder();
+    file.push(text, &mut out);
+    file.finish(&mut out);
+    let times: Vec<String> = logs(out).iter().map(|record| record.split(' ').next().unwrap().to_owned()).collect();
+    assert_eq!(times, ["2027-01-10T14:59:00Z", "2027-01-10T15:01:00Z"]);
+}
+
+#[test]
+fn a_date_within_a_message_does_not_move_the_day_of_lines_without_one() {
+    let text = "16:59:00.000 [main] INFO a -- rows:\n2026-05-01 03:00:00 tea\n2026-05-01 01:00:00 rice\n\
+        16:59:30.000 [main] INFO a -- done\n";
+    let times: Vec<String> = read_file(text, builder().now(), 99).iter().map(|(time, ..)| time.to_string()).collect();
+    assert_eq!(times, ["2027-01-15T07:59:00Z", "2027-01-15T07:59:30Z"]);
+}
