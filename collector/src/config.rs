@@ -30,8 +30,11 @@ pub use scrape::ScrapeConfig;
 pub use syslog::{SyslogConfig, SyslogProtocol};
 
 use crate::components::{ComponentSettings, StorageSettings};
+use crate::error::CollectorError;
+use crate::ingestion_rules::read_ingestion_rules;
 use basics::{KIB, TenantName};
 use engine::retention::RetentionSettings;
+use ingest_rules::ActiveRules;
 use live_series::LiveSeriesSettings;
 use maintenance::SealPolicy;
 use pipeline::{IngestSettings, Telemetry};
@@ -93,6 +96,9 @@ pub struct CollectorConfig {
     pub rules: RulesConfig,
     /// Ingestion quotas per tenant; unlimited by default. Requests over a quota are refused with a retry hint.
     pub quotas: QuotasConfig,
+    /// A file of rules that parse, change, sample or drop logs and spans before they are masked and stored. It is reloaded
+    /// when it changes.
+    pub ingestion_rules: Option<PathBuf>,
     /// Rules that mask secrets and drop records before anything is stored or forwarded.
     pub mask: MaskConfig,
 }
@@ -380,7 +386,11 @@ impl CollectorConfig {
         &self,
         data_dir: PathBuf,
         budget_bytes: u64,
-    ) -> Result<ComponentSettings, InvalidMaskRule> {
+    ) -> Result<ComponentSettings, CollectorError> {
+        let rules = ActiveRules::new(self.mask.drop_rules()?);
+        if let Some(path) = &self.ingestion_rules {
+            rules.replace(read_ingestion_rules(path)?);
+        }
         Ok(ComponentSettings {
             data_dir,
             segment_bytes: self.wal.segment_size.0,
@@ -388,6 +398,7 @@ impl CollectorConfig {
             ingest: IngestSettings {
                 request_bytes_max: self.otlp.request_size.0,
                 quotas: self.quotas.settings(),
+                rules: Arc::new(rules),
                 mask: self.mask.settings()?.map(Arc::new),
                 ..IngestSettings::default()
             },

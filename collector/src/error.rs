@@ -116,6 +116,9 @@ pub enum CollectorError {
     /// A rule of `collector.mask` cannot be compiled.
     #[error(transparent)]
     Mask(#[from] crate::config::InvalidMaskRule),
+    /// The file of `collector.ingestion_rules` cannot be loaded.
+    #[error(transparent)]
+    IngestionRules(#[from] crate::ingestion_rules::InvalidIngestionRules),
     /// The files of `collector.sign_in.oidc` cannot be read.
     #[error(transparent)]
     SignIn(#[from] sign_in::ProviderError),
@@ -154,7 +157,9 @@ impl CollectorError {
             CollectorError::EarlierBuild { .. }
             | CollectorError::LogBehindStore { .. }
             | CollectorError::NewestMetrics(_) => ErrorClass::Corrupt,
-            CollectorError::Forward(_) | CollectorError::Mask(_) => ErrorClass::Invalid,
+            CollectorError::Forward(_) | CollectorError::Mask(_) | CollectorError::IngestionRules(_) => {
+                ErrorClass::Invalid
+            }
             CollectorError::ClickHouse(error) => error.class(),
             CollectorError::NoClickHouse { .. } | CollectorError::HalfMoved => ErrorClass::Invalid,
             CollectorError::Bucket(error) => error.class(),

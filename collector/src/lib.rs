@@ -16,6 +16,7 @@ pub mod client;
 mod components;
 mod config;
 mod error;
+mod ingestion_rules;
 mod lifecycle;
 mod listeners;
 mod log_watch;
@@ -43,6 +44,7 @@ pub use config::{
 };
 pub use error::CollectorError;
 pub use incident::{IncidentSummary, read_incident};
+pub use ingestion_rules::{InvalidIngestionRules, read_ingestion_rules};
 pub use lifecycle::{Collector, PreparedCollector};
 pub use listeners::Addresses;
 pub use metrics::Metric;

@@ -35,6 +35,7 @@ pub struct PreparedCollector {
     bound: Bound,
     context: ProcessContext,
     bridges: BridgesConfig,
+    ingestion_rules: Option<std::path::PathBuf>,
     beside: LocalBridges,
     scraper: Scraper,
     sign_in: SignIn,
@@ -107,6 +108,7 @@ impl PreparedCollector {
             bound,
             context,
             bridges,
+            ingestion_rules,
             beside,
             scraper,
             sign_in,
@@ -164,6 +166,10 @@ impl PreparedCollector {
         let watch = Tasks::new();
         let watch_shutdown = Shutdown::new();
         watch.spawn("log watch", log_watch::run(components.log.clone(), budget.clone(), watch_shutdown.clone()));
+        if let Some(path) = ingestion_rules {
+            let rules = components.metrics.ingest.active_rules().clone();
+            watch.spawn("ingestion rules", crate::ingestion_rules::watch(path, rules, watch_shutdown.clone()));
+        }
         if let Some(InBucket { open, .. }) = &bucket {
             watch.spawn("bucket probe", open.clone().probe_later(watch_shutdown.clone()));
             if let Some(publisher) = &components.publisher {
@@ -255,6 +261,7 @@ impl Collector {
             bound,
             context,
             bridges: config.bridges.clone(),
+            ingestion_rules: config.ingestion_rules.clone(),
             beside: LocalBridges::default(),
             sign_in,
             bucket,

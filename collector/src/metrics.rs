@@ -55,8 +55,23 @@ service::define_metrics! {
         ),
         RuleDroppedRecords = counter(
             "outrigger_rule_dropped_records_total",
-            "Records that a rule of collector.mask.drop has dropped.",
+            "Records that an ingestion rule has dropped, or has not kept in its sample.",
             ACCOUNT_RULE,
+        ),
+        RuleMatchedRecords = counter(
+            "outrigger_rule_matched_records_total",
+            "Records that the query of an ingestion rule has selected.",
+            ACCOUNT_RULE,
+        ),
+        RuleFailedRecords = counter(
+            "outrigger_rule_failed_records_total",
+            "Records that an ingestion rule has left unchanged, because one of its steps failed.",
+            ACCOUNT_RULE,
+        ),
+        IngestionRulesLoadFailures = gauge(
+            "outrigger_ingestion_rules_load_failures",
+            "1 while the file of ingestion rules cannot be loaded, and its earlier rules stay in effect.",
+            &[],
         ),
         RefusedRequests = counter(
             "outrigger_refused_requests_total",
@@ -285,6 +300,12 @@ pub(crate) fn show(registry: &Registry, sources: MetricSources) {
         // The signals share one ledger.
         if let Some(first) = sources.signals.first() {
             read_ledger(samples, &first.ingest);
+            set(
+                samples,
+                Metric::IngestionRulesLoadFailures,
+                &[],
+                u64::from(first.ingest.active_rules().error().is_some()),
+            );
         }
         for of in &sources.signals {
             read_head(samples, &of.store);
@@ -358,8 +379,10 @@ fn show_account(samples: &mut Samples, tenant: &str, signal: Telemetry, account:
     for (rule, count) in &account.by_rule.masked {
         set(samples, Metric::MaskedValues, &[tenant, signal.name(), rule], *count);
     }
-    for (rule, count) in &account.by_rule.dropped {
-        set(samples, Metric::RuleDroppedRecords, &[tenant, signal.name(), rule], *count);
+    for (rule, count) in &account.by_rule.ingestion {
+        set(samples, Metric::RuleMatchedRecords, &[tenant, signal.name(), rule], count.matched);
+        set(samples, Metric::RuleDroppedRecords, &[tenant, signal.name(), rule], count.dropped);
+        set(samples, Metric::RuleFailedRecords, &[tenant, signal.name(), rule], count.failed);
     }
     for (reason, refused) in &account.refused {
         set(samples, Metric::RefusedRequests, &[tenant, signal.name(), reason], refused.requests);

@@ -1,8 +1,9 @@
 //! The section `collector.mask`: secrets that are masked, and records that are dropped, before anything is written.
 
 use super::{check_tenants, tenant_names};
+use ingest_rules::{QueryProblem, Rule};
 use mask::{MaskRule, MaskRuleError, Preset};
-use pipeline::{DropRule, DropRuleError, MaskSettings, NamedRule, Signal};
+use pipeline::{MaskSettings, NamedRule, Signal};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::config::Check;
@@ -21,7 +22,7 @@ pub struct MaskConfig {
     pub rules: Vec<MaskRuleConfig>,
     /// What no preset and no rule masks.
     pub except: MaskExceptionsConfig,
-    /// Rules that drop whole records. Dropped records are still acknowledged to the sender.
+    /// Rules that drop whole records, after those of `collector.ingestion_rules`. Dropped records are still acknowledged to the sender.
     #[schemars(length(max = 64))]
     pub drop: Vec<DropRuleConfig>,
 }
@@ -132,15 +133,20 @@ impl MaskConfig {
             check_tenants(&rule.tenants, &key, check);
             let key = format!("{key}.query");
             let allowed = "a query without pipes, such as service:shop level:debug";
-            match rule.compile() {
-                Ok(_) => {}
-                Err(DropRuleError::Syntax(error)) => {
-                    let column = rule.query.get(..error.span.start).map_or(0, |before| before.chars().count()) + 1;
-                    check.refuse(&[&key], format!("at character {column}: {error}"), allowed);
-                }
-                Err(error) => check.refuse(&[&key], error.to_string(), allowed),
+            if let Err(error) = rule.compile() {
+                check.refuse(&[&key], error.to_string(), allowed);
             }
         }
+    }
+
+    /// The rules under `drop`, as ingestion rules.
+    pub(super) fn drop_rules(&self) -> Result<Vec<Rule>, InvalidMaskRule> {
+        self.drop
+            .iter()
+            .map(|rule| {
+                rule.compile().map_err(|error| InvalidMaskRule { name: rule.name.clone(), problem: error.to_string() })
+            })
+            .collect()
     }
 
     /// The compiled rules, if there are any.
@@ -154,10 +160,8 @@ impl MaskConfig {
         let rules = rules.map(|rule| {
             named(&rule.name, &rule.tenants, with_exceptions(rule.compile(), &[&self.except, &rule.except]))
         });
-        let drops = self.drop.iter().map(|rule| named(&rule.name, &rule.tenants, rule.compile()));
         let masks: Vec<_> = presets.chain(rules).collect::<Result<_, _>>()?;
-        let drops: Vec<_> = drops.collect::<Result<_, _>>()?;
-        Ok((!masks.is_empty() || !drops.is_empty()).then(|| MaskSettings { masks, drops, tag_key: RandomState::new() }))
+        Ok((!masks.is_empty()).then(|| MaskSettings { masks, tag_key: RandomState::new() }))
     }
 }
 
@@ -231,12 +235,14 @@ fn with_exceptions(
 }
 
 impl DropRuleConfig {
-    fn compile(&self) -> Result<DropRule, DropRuleError> {
+    fn compile(&self) -> Result<Rule, QueryProblem> {
         let signal = match self.signal {
             DropSignal::Logs => Signal::Logs,
             DropSignal::Traces => Signal::Spans,
         };
-        DropRule::new(signal, &self.query)
+        let mut rule = Rule::dropping(&self.name, signal, &self.query)?;
+        rule.tenants = tenant_names(&self.tenants);
+        Ok(rule)
     }
 }
 
@@ -250,7 +256,7 @@ fn check_name<'a>(name: &'a str, key: &str, taken: &mut Vec<&'a str>, check: &mu
     taken.push(name);
 }
 
-fn named<R>(name: &str, tenants: &[String], rule: Result<R, impl ToString>) -> Result<NamedRule<R>, InvalidMaskRule> {
+fn named(name: &str, tenants: &[String], rule: Result<MaskRule, MaskRuleError>) -> Result<NamedRule, InvalidMaskRule> {
     let rule = rule.map_err(|error| InvalidMaskRule { name: name.to_owned(), problem: error.to_string() })?;
     Ok(NamedRule { name: name.into(), tenants: tenant_names(tenants), rule })
 }

@@ -98,6 +98,7 @@ pub(super) const CRATES: &[Placement] = &[
     no_io("names", Query),
     no_io("gate", Query),
     with_io("scheduler", Query),
+    no_io("ingest-rules", Ingest),
     no_io("pipeline", Ingest),
     with_io("receivers", Ingest),
     with_io("scraper", Ingest),

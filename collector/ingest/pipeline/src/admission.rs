@@ -567,7 +567,7 @@ impl Ingest {
         }
     }
 
-    /// Adds to decoded log records what their lines say. The store and drop rules must see the same records.
+    /// Adds to decoded log records what their lines say. Ingestion rules see them with the same additions.
     pub(crate) fn complete(&self, batch: &mut DecodedRecords, tenant: TenantId, received: Timestamp, head_bytes: u64) {
         if self.signal == Telemetry::Logs {
             log_parser::fill(batch, &Bounds { received, oldest: self.limits(tenant, received).oldest, head_bytes });

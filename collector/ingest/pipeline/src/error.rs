@@ -22,8 +22,8 @@ pub enum IngestError {
         /// The limit.
         limit_bytes: u64,
     },
-    /// The markers make the request too long.
-    #[error("the request is larger than {limit_bytes} bytes after masking; send smaller batches")]
+    /// Markers or parsed fields make the request too long.
+    #[error("the request is larger than {limit_bytes} bytes after masking and ingestion rules; send smaller batches")]
     TooLargeMasked {
         /// The limit.
         limit_bytes: u64,

@@ -6,6 +6,7 @@
 
 use crate::refused_requests::RefusedRequests;
 use basics::TenantId;
+use ingest_rules::RuleCount;
 use model::Telemetry;
 use parking_lot::{Mutex, MutexGuard};
 use std::collections::BTreeMap;
@@ -158,8 +159,8 @@ pub struct AccountView {
 pub struct RuleCounts {
     /// Secrets that were masked.
     pub masked: BTreeMap<Arc<str>, u64>,
-    /// Records that were dropped.
-    pub dropped: BTreeMap<Arc<str>, u64>,
+    /// What each ingestion rule did.
+    pub ingestion: BTreeMap<Arc<str>, RuleCount>,
 }
 
 impl AccountView {
@@ -176,7 +177,9 @@ impl AccountView {
             *self.dropped.entry(DropReason::Rule.name()).or_default() += sums.dropped;
         }
         add_all(&mut self.by_rule.masked, &sums.by_rule.masked);
-        add_all(&mut self.by_rule.dropped, &sums.by_rule.dropped);
+        for (name, count) in &sums.by_rule.ingestion {
+            self.by_rule.ingestion.entry(name.clone()).or_default().add(count);
+        }
         if let Some(protocol) = sums.protocol {
             *self.by_protocol.entry(protocol).or_default() += u64::from(received);
         }

@@ -64,7 +64,7 @@ pub use ledger::{AccountView, DropReason, Ledger, Protocol, RefusalCounts, Refus
 pub use log_consumer::LogConsumer;
 pub use log_reader::{LogReader, ReadRequests, SentRequest};
 pub use log_view::LogView;
-pub use mask_rules::{DropRule, DropRuleError, MaskSettings, NamedRule};
+pub use mask_rules::{MaskSettings, NamedRule};
 pub use model::{Signal, Telemetry};
 pub use outbox::{Outbox, OutboxEntries, blank_entry};
 pub use quota::{OverQuota, Quota, QuotaSettings};

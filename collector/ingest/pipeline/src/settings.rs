@@ -3,6 +3,7 @@
 use crate::limits::{AHEAD_MAX, REPLAY_MEMORY_WAIT, REQUEST_BYTES_MAX, REQUEST_SHARE_OF_BUDGET, RETENTION};
 use crate::mask_rules::MaskSettings;
 use crate::quota::QuotaSettings;
+use ingest_rules::ActiveRules;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,7 +20,9 @@ pub struct IngestSettings {
     pub replay_memory_wait: Duration,
     /// How much each tenant may send.
     pub quotas: QuotaSettings,
-    /// What is masked or dropped before a request is written.
+    /// What is parsed, changed, sampled or dropped before it is masked.
+    pub rules: Arc<ActiveRules>,
+    /// What is masked before a request is written.
     pub mask: Option<Arc<MaskSettings>>,
 }
 
@@ -31,6 +34,7 @@ impl Default for IngestSettings {
             ahead_max: AHEAD_MAX,
             replay_memory_wait: REPLAY_MEMORY_WAIT,
             quotas: QuotaSettings::default(),
+            rules: Arc::default(),
             mask: None,
         }
     }

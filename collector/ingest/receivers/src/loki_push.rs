@@ -1,6 +1,6 @@
 //! Loki's push API: `POST /loki/api/v1/push`, answered with 204.
 //!
-//! A body has one content coding. For protobuf it is Snappy's block format, unless a header names another.
+//! Protobuf is compressed in Snappy's block format. A header may name another coding, around Snappy or in its place.
 
 use crate::headers::coding_from_headers;
 use crate::reply::ReplyBody;
@@ -36,10 +36,11 @@ where
     let is_snappy =
         headers.get(CONTENT_ENCODING).filter(|name| *name != "identity").map_or(is_protobuf, |name| name == "snappy");
     let coding = if is_snappy { Some(Coding::Snappy) } else { coding_from_headers(headers) };
-    let outcome = shared
-        .receive(request, Telemetry::Logs, Protocol::Loki, coding, |body: &[u8], out: &mut _| {
-            if is_protobuf { loki::from_protobuf(body, out) } else { loki::from_json(body, out) }
-        })
-        .await;
+    let translate = match (is_protobuf, is_snappy) {
+        (true, true) => loki::from_protobuf,
+        (true, false) => loki::from_encoded_protobuf,
+        (false, _) => loki::from_json,
+    };
+    let outcome = shared.receive(request, Telemetry::Logs, Protocol::Loki, coding, translate).await;
     text_outcome(shared, outcome, StatusCode::NO_CONTENT)
 }

@@ -7,12 +7,13 @@
 //! In a structured body, values other than objects are counted under the name that finds them; so are those within the
 //! maps and lists of attributes and bodies. A record whose part turns out to be damaged is not counted.
 
-use crate::limits::{ENTRY_BYTES, PARSED_FIELDS_MAX};
+use crate::limits::ENTRY_BYTES;
 use crate::newest::Newest;
 use crate::pipeline::{Base, Cell, Parse, View};
 use crate::scan::{HeldMemory, PickedRecords, Scan, Window};
 use crate::work::Work;
 use basics::Timestamp;
+use filter::limits::PARSED_FIELDS_MAX;
 use filter::{CutShort, QueryError, QueryGuard, RowValues, Stop};
 use model::{
     Amount, BodyPath, CollectorId, Field, Filter, ParseSyntax, Record, RecordField, RecordPosition, Severity, Signal,

@@ -54,10 +54,6 @@ pub(crate) const PATTERNS_DEFAULT: usize = 100;
 /// With up to this many buckets, the trends of all patterns are counted in one pass. With more, they would take too
 /// much memory, and a second pass counts only the patterns that are shown.
 pub(crate) const TREND_BUCKETS_AT_ONCE: usize = 128;
-/// Most fields that `parse json` and `parse logfmt` extract from one text; later ones stay in the text.
-pub(crate) const PARSED_FIELDS_MAX: usize = 256;
-/// Longest name of a field that `parse json` extracts; a field with a longer one stays in the text. A name repeats the keys above it.
-pub(crate) const PARSED_NAME_BYTES_MAX: usize = 1_024;
 /// Most records whose context is read at once: the newest ones.
 pub(crate) const CONTEXT_HITS_MAX: usize = 100;
 /// How long a pipeline, or a list of traces, may take beyond its deadline to make a result of what was found in time.

@@ -11,7 +11,7 @@ mod joined;
 mod tally;
 
 pub use counts::{PatternGrouping, count_patterns};
-pub(crate) use joined::group_shapes;
+pub use joined::group_shapes;
 pub use joined::{JoinedPattern, join_patterns};
 pub use tally::{CountedPattern, PatternCell};
 

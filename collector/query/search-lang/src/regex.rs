@@ -21,9 +21,7 @@ pub(crate) struct Cost {
 /// Checks an expression and adds it to the `cost` of its query. Returns its named groups in order.
 pub(crate) fn check(slashed: &SlashedRegex, cost: &mut Cost) -> Result<Vec<Box<str>>, SearchLangError> {
     if slashed.text.len() > REGEX_BYTES_MAX {
-        let message = format!(
-            "a regular expression must be at most {REGEX_BYTES_MAX} bytes long; quote it to search for the text"
-        );
+        let message = format!("a regular expression must be at most {REGEX_BYTES_MAX} bytes long{QUOTING_ADVICE}");
         return Err(SearchLangError::new(slashed.span.clone(), message));
     }
     cost.work += model::regex_cost(&slashed.text);
@@ -64,11 +62,20 @@ fn regex_error(slashed: &SlashedRegex, message: String) -> SearchLangError {
     SearchLangError::new(slashed.span.clone(), message).suggest(text)
 }
 
+const QUOTING_ADVICE: &str = "; quote it to search for the text";
+
 /// Deepest nesting of an expression: its parser recurses that deep.
 const NESTING_MAX: u32 = 50;
 
 fn error_message(error: &impl std::fmt::Display) -> String {
-    format!("invalid regular expression: {error}; quote it to search for the text")
+    format!("invalid regular expression: {error}{QUOTING_ADVICE}")
+}
+
+/// Removes the advice to search for the expression as text, where it is not searched for.
+pub(crate) fn without_quoting_advice(mut error: SearchLangError) -> SearchLangError {
+    error.message.truncate(error.message.trim_end_matches(QUOTING_ADVICE).len());
+    error.suggestion = None;
+    error
 }
 
 /// Estimates the size of the program, erring on the high side: a state for each byte, a tree of states for each class,

@@ -1,10 +1,10 @@
-//! Applies the operator's rules to a request before it becomes an entry: drops records, and masks secrets in the others.
+//! Applies the operator's rules to a request before it becomes an entry: first the ingestion rules, and then masking.
 //!
 //! Always true:
-//! - for a tenant with rules, nothing of the request as it came is written, not even its hash;
+//! - for a tenant with masking, nothing of the request as it came is written, not even its hash;
 //! - rejected and dropped records are left out of the masked request, and the entry only counts them;
 //! - a request that cannot be masked is refused;
-//! - a drop rule sees a record as a search does, except that its secrets are not masked yet.
+//! - an ingestion rule sees a record as a search does, except that its secrets are not masked yet.
 //!
 //! Start at [`TenantRules::apply`].
 
@@ -13,7 +13,7 @@ use crate::entry::OmittedRecords;
 use crate::error::IngestError;
 use crate::ledger::{AccountView, Protocol, RuleCounts};
 use crate::limits::{MASK_GROWTH_MAX, MASK_SPARE_BYTES, REQUEST_BYTES_MAX};
-use crate::mask_rules::{DropRule, MaskSettings, NamedRule};
+use crate::mask_rules::NamedRule;
 use crate::refused_requests::RefusedRequest;
 use crate::request::Format;
 use basics::{Reservation, TenantId, TenantName, Timestamp};
@@ -22,13 +22,12 @@ use codecs::CodecError;
 use codecs::deflate::{deflate, deflate_bytes};
 use codecs::inflate::Coding;
 use codecs::otlp::records::{RecordLimits, Validation};
-use filter::limits::SLICE_RECORDS;
-use filter::{CompiledFilter, QueryGuard, RowBitmap, Slice};
+use filter::QueryGuard;
+use ingest_rules::{ActiveRules, ApplyError, Context, Outcome, Rule};
 use mask::{MaskError, MaskJob, MaskRule, MaskedRequest, RequestForm, mask_request, mask_text, scratch_bytes};
 use model::Telemetry;
-use record_store::RecordColumns;
 use std::collections::BTreeMap;
-use std::hash::{BuildHasher, RandomState};
+use std::hash::BuildHasher;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -36,9 +35,8 @@ use std::time::Duration;
 pub(crate) struct TenantRules<'a> {
     ingest: &'a Ingest,
     tenant: TenantId,
-    masks: Vec<&'a NamedRule<MaskRule>>,
-    drops: Vec<&'a NamedRule<DropRule>>,
-    tag_key: &'a RandomState,
+    masks: Vec<&'a NamedRule>,
+    rules: Vec<Arc<Rule>>,
 }
 
 /// A request in protobuf with its validation.
@@ -61,15 +59,20 @@ pub(crate) struct MaskOutcome {
 impl Ingest {
     /// The rules that apply to a tenant's requests, if any do.
     pub(crate) fn rules(&self, tenant: TenantId) -> Option<TenantRules<'_>> {
-        let MaskSettings { masks, drops, tag_key } = self.settings.mask.as_deref()?;
+        let mut rules = self.settings.rules.matching(&|rule| Telemetry::from(rule.signal) == self.signal());
+        if rules.is_empty() && self.settings.mask.is_none() {
+            return None;
+        }
         let name = self.tenants().name_for(tenant);
-        let is_meant =
-            |tenants: &[TenantName]| tenants.is_empty() || name.as_ref().is_some_and(|name| tenants.contains(name));
-        let masks: Vec<_> = masks.iter().filter(|mask| is_meant(&mask.tenants)).collect();
-        let drops =
-            drops.iter().filter(|drop| is_meant(&drop.tenants) && Telemetry::from(drop.rule.signal) == self.signal());
-        let drops: Vec<_> = drops.collect();
-        (!masks.is_empty() || !drops.is_empty()).then_some(TenantRules { ingest: self, tenant, masks, drops, tag_key })
+        rules.retain(|rule| name.as_ref().map_or(rule.tenants.is_empty(), |name| rule.applies_to(name)));
+        let mut masks: Vec<_> = self.settings.mask.iter().flat_map(|settings| &settings.masks).collect();
+        masks.retain(|mask| mask.tenants.is_empty() || name.as_ref().is_some_and(|name| mask.tenants.contains(name)));
+        (!masks.is_empty() || !rules.is_empty()).then_some(TenantRules { ingest: self, tenant, masks, rules })
+    }
+
+    /// The ingestion rules of all tenants and signals.
+    pub fn active_rules(&self) -> &Arc<ActiveRules> {
+        &self.settings.rules
     }
 
     /// Adds a count of 0 for each rule that applies to a tenant and has matched nothing yet.
@@ -78,14 +81,14 @@ impl Ingest {
         for mask in rules.masks {
             account.by_rule.masked.entry(mask.name.clone()).or_default();
         }
-        for drop in rules.drops {
-            account.by_rule.dropped.entry(drop.name.clone()).or_default();
+        for rule in rules.rules {
+            account.by_rule.ingestion.entry(rule.name.clone()).or_default();
         }
     }
 
-    /// True when rules make the admission of this request too slow for the event loop. Drop rules are compiled for each request.
+    /// True when rules make the admission of this request too slow for the event loop. Their queries are compiled for each request.
     pub fn has_slow_rules(&self, tenant: TenantId, bytes: u64) -> bool {
-        self.rules(tenant).is_some_and(|rules| !rules.drops.is_empty() || bytes > crate::limits::MASK_INLINE_BYTES_MAX)
+        self.rules(tenant).is_some_and(|rules| !rules.rules.is_empty() || bytes > crate::limits::MASK_INLINE_BYTES_MAX)
     }
 
     /// Records a refused request of this signal.
@@ -123,101 +126,104 @@ impl TenantRules<'_> {
         received_at: Timestamp,
         reservation: &mut Reservation,
     ) -> Result<(ValidatedRequest, MaskOutcome), IngestError> {
-        let ValidatedRequest { format, coding, raw, message, validation } = request;
-        let mut ordinals: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
-        let dropped = self.find_dropped(&message, &validation, received_at, &mut ordinals, reservation)?;
+        let ValidatedRequest { format, coding, raw, mut message, mut validation } = request;
+        let mut rejected = BTreeMap::new();
+        for rejection in &validation.rejected {
+            *rejected.entry(rejection.reason).or_default() += 1;
+        }
+        // A time that a rule reads from a line does not show that an equal request is a retry.
+        let has_untimed = validation.has_untimed;
+        let Outcome { changed, counts } = self.run_ingestion_rules(&message, &validation, received_at, reservation)?;
+        let dropped = u32::try_from(counts.iter().map(|count| count.dropped).sum::<u64>())
+            .expect("they are records of a request");
+        let ingestion =
+            self.rules.iter().map(|rule| rule.name.clone()).zip(counts).filter(|(_, count)| count.matched > 0);
+        let counts = RuleCounts { masked: BTreeMap::new(), ingestion: ingestion.collect() };
+        let mut outcome = MaskOutcome { left_out: OmittedRecords { rejected, dropped }, counts };
+        if changed.is_none() && self.masks.is_empty() && format == Format::Protobuf {
+            self.ingest.grow(reservation, reservation.bytes() + validation.decoding_bytes)?;
+            return Ok((ValidatedRequest { format, coding, raw, message, validation }, outcome));
+        }
+        drop(raw);
+        if let Some((mut changed, changed_validation)) = changed {
+            changed.shrink_to_fit();
+            message = Bytes::from(changed);
+            validation = changed_validation;
+            reservation.shrink_to(message.len() as u64);
+        }
         let (format, form) = match format {
             Format::Protobuf if protocol == Protocol::Loki => (format, RequestForm::Loki),
             Format::Protobuf if protocol == Protocol::Zipkin => (format, RequestForm::Zipkin),
             Format::Protobuf | Format::Json => (Format::Protobuf, RequestForm::Otlp(self.ingest.signal())),
             Format::RemoteWrite | Format::RemoteWrite2 => (Format::RemoteWrite, RequestForm::RemoteWrite),
         };
-        let MaskedRequest { message: mut masked, counts } = self.rewrite(form, &message, &ordinals, reservation)?;
-        drop((raw, message));
-        masked.shrink_to_fit();
-        let message = Bytes::from(masked);
-        let masked_bytes = message.len() as u64;
-        reservation.shrink_to(masked_bytes);
+        if !self.masks.is_empty() {
+            let ordinals: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
+            let MaskedRequest { message: mut masked, counts } = self.rewrite(form, &message, &ordinals, reservation)?;
+            let names = self.masks.iter().map(|mask| mask.name.clone());
+            outcome.counts.masked = names.zip(counts).filter(|(_, count)| *count > 0).collect();
+            drop(message);
+            masked.shrink_to_fit();
+            message = Bytes::from(masked);
+            reservation.shrink_to(message.len() as u64);
 
-        // The verdict is that on the request as it came, although markers may make a record longer.
-        let limits =
-            RecordLimits { record_bytes_max: u64::MAX, ..crate::decoding::replay_limits(self.ingest.signal()) };
-        let masked_validation = self.ingest.validate(format, &message, &limits, received_at, reservation)?;
-        assert_eq!(
-            masked_validation.received as usize + ordinals.len(),
-            validation.received as usize,
-            "masking keeps each other record"
-        );
-        if coding != Coding::Identity {
-            self.ingest.grow(reservation, masked_bytes + deflate_bytes(message.len()))?;
+            // The verdict is that on the request as it came, although markers may make a record longer.
+            let limits =
+                RecordLimits { record_bytes_max: u64::MAX, ..crate::decoding::replay_limits(self.ingest.signal()) };
+            let kept = validation.received as usize - ordinals.len();
+            validation = self.ingest.validate(format, &message, &limits, received_at, reservation)?;
+            assert_eq!(validation.received as usize, kept, "masking keeps each other record");
         }
-        let packed = deflate(coding, &message).map(Bytes::from);
-        let held = masked_bytes + packed.as_ref().map_or(0, |packed| packed.len() as u64);
-        reservation.shrink_to(held);
-        self.ingest.grow(reservation, held + masked_validation.decoding_bytes)?;
-
-        let mut rejected = BTreeMap::new();
-        for rejection in &validation.rejected {
-            *rejected.entry(rejection.reason).or_default() += 1;
-        }
-        let left_out = OmittedRecords { rejected, dropped: dropped.iter().sum() };
-        let dropped = dropped.into_iter().map(u64::from);
-        let counts = RuleCounts { masked: by_name(&self.masks, counts), dropped: by_name(&self.drops, dropped) };
-        let raw = vec![packed.unwrap_or_else(|| message.clone())];
-        Ok((
-            ValidatedRequest { format, coding, raw, message, validation: masked_validation },
-            MaskOutcome { left_out, counts },
-        ))
+        validation.has_untimed |= has_untimed && !self.rules.is_empty();
+        let raw = vec![self.compress(coding, &message, reservation)?];
+        self.ingest.grow(reservation, reservation.bytes() + validation.decoding_bytes)?;
+        Ok((ValidatedRequest { format, coding, raw, message, validation }, outcome))
     }
 
-    /// Adds the ordinals of dropped records to those of the rejected ones. Returns how many each rule dropped.
-    fn find_dropped(
+    /// Afterwards `reservation` also covers the changed request.
+    fn run_ingestion_rules(
         &self,
         message: &[u8],
         validation: &Validation,
-        received_at: Timestamp,
-        ordinals: &mut Vec<u32>,
+        received: Timestamp,
         reservation: &mut Reservation,
-    ) -> Result<Vec<u32>, IngestError> {
-        let Some(first) = self.drops.first() else { return Ok(Vec::new()) };
-        let signal = first.rule.signal;
+    ) -> Result<Outcome, IngestError> {
+        let Some(first) = self.rules.first() else { return Ok(Outcome { changed: None, counts: Vec::new() }) };
         let budget = self.ingest.budget();
         let held = reservation.bytes();
-        // The decoded columns and their batches exist side by side for a moment.
-        self.ingest.grow(reservation, held + validation.decoding_bytes + validation.head_bytes)?;
-        let mut decoded = codecs::otlp::records::decode(signal, message, ordinals)?;
-        self.ingest.complete(&mut decoded, self.tenant, received_at, validation.head_bytes);
-        let kept = crate::decoding::kept_ordinals(validation.received - rejected_count(validation), ordinals);
-        let batches = record_store::build_batches(signal, decoded, received_at);
-        let guard = QueryGuard::new(self.ingest.log().clock.clone(), Duration::MAX, Arc::default(), budget.clone());
-        let queries: Vec<CompiledFilter> = self
-            .drops
-            .iter()
-            .map(|drop| CompiledFilter::compile(&drop.rule.filter).expect("it was compiled before"))
-            .collect();
-        let mut counts = vec![0; queries.len()];
-        for batch in &batches {
-            for start in (0..batch.len()).step_by(SLICE_RECORDS) {
-                let rows = start..batch.len().min(start + SLICE_RECORDS);
-                let sequences = &batch.sequences()[rows.clone()];
-                let mut open = RowBitmap::first(rows.len());
-                let slice = Slice::new(RecordColumns::from_batch(batch), rows);
-                for (compiled, count) in queries.iter().zip(&mut counts) {
-                    let found = compiled.matches(slice, open, &guard);
-                    let found = found.map_err(|_| IngestError::Memory { limit_bytes: budget.limit_bytes() })?;
-                    open = open.retain(|row| !found.has(row));
-                    for row in found.rows() {
-                        ordinals
-                            .push(kept[usize::try_from(sequences[row]).expect("it counts the records of a request")]);
-                        *count += 1;
-                    }
-                }
-            }
+        let mut refusal = IngestError::Memory { limit_bytes: budget.limit_bytes() };
+        let masks: Vec<&MaskRule> = self.masks.iter().map(|mask| &mask.rule).collect();
+        let mut context = Context {
+            signal: first.signal,
+            received,
+            oldest: self.ingest.limits(self.tenant, received).oldest,
+            bytes_max: usize::try_from(REQUEST_BYTES_MAX).expect("requests fit in memory"),
+            masks: &masks,
+            guard: &QueryGuard::new(self.ingest.log().clock.clone(), Duration::MAX, Arc::default(), budget.clone()),
+            reserve: &mut |bytes| {
+                reservation.shrink_to(held + bytes);
+                self.ingest.grow(reservation, held + bytes).map_err(|error| refusal = error).is_ok()
+            },
+        };
+        let outcome =
+            ingest_rules::apply(&self.rules, message, validation, &mut context).map_err(|error| match error {
+                ApplyError::Exhausted => refusal,
+                ApplyError::TooLarge => IngestError::TooLargeMasked { limit_bytes: REQUEST_BYTES_MAX },
+                ApplyError::Codec(error) => error.into(),
+            })?;
+        reservation.shrink_to(held + outcome.changed.as_ref().map_or(0, |(changed, _)| changed.capacity() as u64));
+        Ok(outcome)
+    }
+
+    /// The body of the entry. `reservation` covers the message before, and the body too afterwards.
+    fn compress(&self, coding: Coding, message: &Bytes, reservation: &mut Reservation) -> Result<Bytes, IngestError> {
+        let held = reservation.bytes();
+        if coding != Coding::Identity {
+            self.ingest.grow(reservation, held + deflate_bytes(message.len()))?;
         }
-        drop(batches);
-        reservation.shrink_to(held);
-        ordinals.sort_unstable();
-        Ok(counts)
+        let packed = deflate(coding, message).map(Bytes::from);
+        reservation.shrink_to(held + packed.as_ref().map_or(0, |packed| packed.len() as u64));
+        Ok(packed.unwrap_or_else(|| message.clone()))
     }
 
     /// Reserves a little more than the request for the output, and tries again with twice as much while that is too little.
@@ -229,7 +235,8 @@ impl TenantRules<'_> {
         reservation: &mut Reservation,
     ) -> Result<MaskedRequest, IngestError> {
         let rules: Vec<&MaskRule> = self.masks.iter().map(|mask| &mask.rule).collect();
-        let tagger = |secret: &[u8]| self.tag_key.hash_one((self.tenant.0, secret));
+        let settings = self.ingest.settings.mask.as_ref().expect("the masks are taken from them");
+        let tagger = |secret: &[u8]| settings.tag_key.hash_one((self.tenant.0, secret));
         let tagger = (self.ingest.signal() == Telemetry::Metrics).then_some(&tagger as &dyn Fn(&[u8]) -> u64);
         let held = reservation.bytes() + scratch_bytes(message.len());
         let plain_bytes = message.len() as u64;
@@ -248,14 +255,6 @@ impl TenantRules<'_> {
             }
         }
     }
-}
-
-fn rejected_count(validation: &Validation) -> u32 {
-    u32::try_from(validation.rejected.len()).unwrap_or(u32::MAX)
-}
-
-fn by_name<R>(rules: &[&NamedRule<R>], counts: impl IntoIterator<Item = u64>) -> BTreeMap<Arc<str>, u64> {
-    rules.iter().zip(counts).filter(|(_, count)| *count > 0).map(|(rule, count)| (rule.name.clone(), count)).collect()
 }
 
 #[cfg(test)]

@@ -57,7 +57,7 @@ pub fn join_patterns(counted: Vec<CountedPattern>, guard: &QueryGuard) -> Vec<Jo
 }
 
 /// Joins shapes, of which the most frequent come first. Where memory is short, fewer are joined.
-pub(crate) fn group_shapes(shapes: &[&str], guard: &QueryGuard) -> Vec<JoinedShapes> {
+pub fn group_shapes(shapes: &[&str], guard: &QueryGuard) -> Vec<JoinedShapes> {
     let free_bytes = usize::try_from(guard.free_bytes()).unwrap_or(usize::MAX) / JOINING_BYTES_PER_BYTE / 2;
     let mut bytes = 0;
     let count = shapes

@@ -11,11 +11,10 @@ mod columns;
 
 use super::cell::Cell;
 use super::view::View;
-use crate::limits::{PARSED_FIELDS_MAX, PARSED_NAME_BYTES_MAX};
 use crate::skeleton_cache::SkeletonCache;
 use columns::FieldSources;
-use filter::{CompiledFilter, QueryError, QueryGuard, SharedVerdicts, Stop, compile_regex, json_fields, logfmt_fields};
-use model::{Attributes, Field, InterruptibleRegex, ParseSyntax, Value};
+use filter::{CompiledFilter, QueryError, QueryGuard, SharedVerdicts, Stop, compile_regex, parse_json, parse_logfmt};
+use model::{Field, InterruptibleRegex, ParseSyntax, Value};
 use std::cell::{OnceCell, RefCell};
 use std::sync::Arc;
 
@@ -89,28 +88,9 @@ impl Parse {
                     }
                 }
             }
-            How::Json => {
-                let fields = match value {
-                    Value::Map(_) => Some(value),
-                    Value::Str(_) => json_fields(&text),
-                    Value::Empty
-                    | Value::Bool(_)
-                    | Value::Int(_)
-                    | Value::Double(_)
-                    | Value::Bytes(_)
-                    | Value::Array(_) => None,
-                };
-                if let Some(Value::Map(entries)) = fields {
-                    let mut made = Vec::new();
-                    flatten(entries, "", &mut made);
-                    make_all(view, made);
-                }
-            }
-            How::Logfmt => {
-                let fields = if matches!(value, Value::Str(_)) { logfmt_fields(&text) } else { None };
-                let fields = fields.unwrap_or_default().into_iter();
-                make_all(view, fields.map(|(key, value)| (key.to_owned(), value)).collect());
-            }
+            How::Json => make_all(view, parse_json(value).unwrap_or_default()),
+            How::Logfmt if matches!(value, Value::Str(_)) => make_all(view, parse_logfmt(&text).unwrap_or_default()),
+            How::Logfmt => {}
         }
         Ok(())
     }
@@ -120,45 +100,8 @@ fn named(name: &str) -> Arc<Field> {
     Arc::new(Field::Attribute(name.into()))
 }
 
-/// The first field with a name wins.
 fn make_all(view: &mut View<'_>, fields: Vec<(String, Value)>) {
-    let mut made: Vec<String> = Vec::new();
     for (name, value) in fields {
-        if made.len() < PARSED_FIELDS_MAX && !made.contains(&name) {
-            view.make(named(&name), Cell::Value(value));
-            made.push(name);
-        }
-    }
-}
-
-/// Lists the values other than objects: the object's own first, then nested ones, the longest key first, as paths into
-/// bodies are read. Objects nest as deep as a body may.
-fn flatten(entries: Attributes, before: &str, out: &mut Vec<(String, Value)>) {
-    let mut nested: Vec<(Box<str>, Attributes)> = Vec::new();
-    let mut seen: Vec<Box<str>> = Vec::new();
-    for (key, value) in entries {
-        // No more could be used anyway.
-        let is_full = out.len() + nested.len() >= PARSED_FIELDS_MAX * 2;
-        // A repeated object may have further members.
-        let is_hidden = seen.contains(&key) && !matches!(&value, Value::Map(inner) if !inner.is_empty());
-        if is_full || before.len() + key.len() > PARSED_NAME_BYTES_MAX || is_hidden {
-            continue;
-        }
-        seen.push(key.clone());
-        match value {
-            Value::Map(inner) if !inner.is_empty() => nested.push((key, inner)),
-            Value::Empty
-            | Value::Str(_)
-            | Value::Bool(_)
-            | Value::Int(_)
-            | Value::Double(_)
-            | Value::Bytes(_)
-            | Value::Array(_)
-            | Value::Map(_) => out.push((format!("{before}{key}"), value)),
-        }
-    }
-    nested.sort_by_key(|(key, _)| std::cmp::Reverse(key.len()));
-    for (key, inner) in nested {
-        flatten(inner, &format!("{before}{key}."), out);
+        view.make(named(&name), Cell::Value(value));
     }
 }

@@ -40,7 +40,7 @@ fn regex_with_names(scanner: &mut Scanner<'_>) -> Result<ParseSyntax, SearchLang
             r"expected a regular expression between slashes, as in /user=(?P<user>\w+)/",
         ));
     };
-    if regex::check(&slashed, &mut scanner.regex_cost)?.is_empty() {
+    if regex::check(&slashed, &mut scanner.regex_cost).map_err(regex::without_quoting_advice)?.is_empty() {
         let message = r"the regular expression needs a named group, as in /user=(?P<user>\w+)/";
         return Err(SearchLangError::new(slashed.span, message));
     }

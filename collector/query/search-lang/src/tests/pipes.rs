@@ -71,7 +71,7 @@ fn the_other_pipes_have_short_forms() {
     refuse("a | parse «jsn»", "expected json, logfmt or regex", Some("json"));
     refuse("a | parse regex «x»", "between slashes", None);
     refuse("a | parse regex «/x/»", "needs a named group", None);
-    refuse("a | parse regex /x«(»?P<y>a/", "unclosed group", Some("\"/x(?P<y>a/\""));
+    refuse("a | parse regex /x«(»?P<y>a/", "unclosed group", None);
     refuse("a | «stat» count()", "unknown pipe", Some("stats"));
     refuse("a «|»", "expected a pipe name", None);
     refuse("a | wher«e»", "expected a filter", None);

@@ -1,22 +1,24 @@
 use super::*;
 use crate::retries::RequestKey;
 use crate::tests::{Reply, Setup, Shop, TENANT, bad_record, encoded, record};
-use crate::{DropRuleError, IngestRequest, IngestSettings};
+use crate::{IngestRequest, IngestSettings, MaskSettings};
+use ingest_rules::QueryProblem;
 use mask::Preset;
 use model::Signal;
 use opentelemetry_proto::tonic::logs::v1::LogRecord;
+use std::hash::RandomState;
 use std::path::Path;
 use wal::Position;
 
-fn named<R>(name: &str, rule: R) -> NamedRule<R> {
+fn named(name: &str, rule: MaskRule) -> NamedRule {
     NamedRule { name: name.into(), tenants: Vec::new(), rule }
 }
 
-fn shop_with(masks: Vec<NamedRule<MaskRule>>, queries: &[&str]) -> Shop {
-    let drops = queries.iter().map(|query| named(query, DropRule::new(Signal::Logs, query).unwrap())).collect();
+fn shop_with(masks: Vec<NamedRule>, queries: &[&str]) -> Shop {
+    let drops = queries.iter().map(|query| Rule::dropping(query, Signal::Logs, query).unwrap()).collect();
     let base = Setup::default();
-    let mask = Some(Arc::new(MaskSettings { masks, drops, tag_key: RandomState::new() }));
-    let settings = IngestSettings { mask, ..base.settings.clone() };
+    let mask = Some(Arc::new(MaskSettings { masks, tag_key: RandomState::new() }));
+    let settings = IngestSettings { mask, rules: Arc::new(ActiveRules::new(drops)), ..base.settings.clone() };
     Shop::open(Setup { settings, ..base })
 }
 
@@ -59,7 +61,8 @@ fn the_entry_has_neither_secrets_nor_left_out_records_and_the_ledger_adds_up_aft
     let before = shop.account();
     assert_eq!((before.received, before.stored, before.rejected["too_old"], before.dropped["rule"]), (5, 2, 1, 2));
     assert_eq!(before.by_rule.masked, [("passwords".into(), 1)].into());
-    assert_eq!(before.by_rule.dropped, [("level:debug".into(), 1), ("healthz".into(), 1)].into());
+    let dropped: Vec<_> = before.by_rule.ingestion.iter().map(|(name, count)| (&**name, count.dropped)).collect();
+    assert_eq!(dropped, [("healthz", 1), ("level:debug", 1)]);
     let stored = shop.stored();
     assert_eq!(shop.bodies(), ["password=[masked]", "paid"]);
 
@@ -180,15 +183,15 @@ fn a_request_may_grow_by_masking_but_only_within_its_limit_and_the_budget() {
 
 #[test]
 fn a_drop_rule_has_no_relative_time() {
-    assert!(matches!(DropRule::new(Signal::Logs, "time<-1h"), Err(DropRuleError::RelativeTime)));
+    assert!(matches!(Rule::dropping("noise", Signal::Logs, "time<-1h"), Err(QueryProblem::RelativeTime)));
 }
 
 #[test]
 fn a_query_that_matches_every_record_is_no_drop_rule() {
     for query in ["", " ", "*", "(*)", "* *", "healthz OR *", "NOT (NOT *)"] {
-        assert!(matches!(DropRule::new(Signal::Logs, query), Err(DropRuleError::MatchesAll)), "{query}");
+        assert!(matches!(Rule::dropping("noise", Signal::Logs, query), Err(QueryProblem::MatchesAll)), "{query}");
     }
     for query in ["* healthz", "NOT healthz", "user:*"] {
-        assert!(DropRule::new(Signal::Logs, query).is_ok(), "{query}");
+        assert!(Rule::dropping("noise", Signal::Logs, query).is_ok(), "{query}");
     }
 }

@@ -1,0 +1,188 @@
+//! A compiled rule.
+
+use crate::pattern::Pattern;
+use crate::sampling::Sampler;
+use basics::{TenantName, Timestamp};
+use filter::{CompiledFilter, QueryError};
+use log_parser::time_format::TimeFormat;
+use model::{Field, Filter, Present, Signal, Value, Zone};
+use std::sync::Arc;
+
+/// The attribute that keeps a line whose body was replaced. Source: OpenTelemetry's semantic conventions for logs.
+pub const ORIGINAL_KEY: &str = "log.record.original";
+
+/// A rule for one signal. A rule of a file that names both signals becomes two.
+#[derive(Debug)]
+pub struct Rule {
+    /// The name under which it is counted.
+    pub name: Arc<str>,
+    /// The signal that it applies to.
+    pub signal: Signal,
+    /// The tenants that it applies to; all when empty.
+    pub tenants: Vec<TenantName>,
+    /// The records that it applies to.
+    pub filter: Filter,
+    pub(crate) steps: Vec<Step>,
+}
+
+#[derive(Debug)]
+pub(crate) enum Step {
+    Parse {
+        syntax: Syntax,
+        from: Field,
+    },
+    /// Gives a field a value.
+    Assign {
+        source: Source,
+        target: Target,
+    },
+    /// Makes a number of an attribute, if it exists.
+    Number(Box<str>),
+    Remove(Box<str>),
+    Keep(Sampler),
+    Drop,
+}
+
+#[derive(Debug)]
+pub(crate) enum Syntax {
+    Regex(Box<Pattern>),
+    Json,
+    Logfmt,
+}
+
+#[derive(Debug)]
+pub(crate) enum Source {
+    Constant(Value),
+    /// A field that must exist. It is used up if the same rule has made it.
+    Required(Field),
+    /// Like [`Source::Required`], but nothing happens without the field.
+    Optional(Field),
+    /// A field that is removed, if it exists.
+    Renamed(Field),
+}
+
+#[derive(Debug)]
+pub(crate) enum Target {
+    Time {
+        format: Option<TimeFormat>,
+        zone: Option<Zone>,
+    },
+    /// With the user's names of levels, and their severity numbers.
+    Level(Vec<(Box<str>, u8)>),
+    Message,
+    TraceId,
+    SpanId,
+    Attribute(Box<str>),
+    Resource(Box<str>),
+}
+
+/// Why a query cannot select the records of a rule.
+#[derive(Debug, thiserror::Error)]
+pub enum QueryProblem {
+    /// It has an error.
+    #[error("at character {column}: {error}")]
+    Syntax {
+        /// Counted from 1.
+        column: usize,
+        /// What is wrong.
+        error: search_lang::SearchLangError,
+    },
+    /// It is too large.
+    #[error(transparent)]
+    Query(#[from] QueryError),
+    /// It has a time such as `-1h`.
+    #[error("relative times are not supported here, because they would be evaluated only at start-up")]
+    RelativeTime,
+    /// It is empty, or a query such as `*`.
+    #[error("the query would drop every record")]
+    MatchesAll,
+}
+
+impl Rule {
+    /// A rule that drops what a query finds.
+    ///
+    /// # Errors
+    /// When the query is invalid, or finds every record.
+    pub fn dropping(name: &str, signal: Signal, query: &str) -> Result<Rule, QueryProblem> {
+        Rule::new(name, signal, query, vec![Step::Drop])
+    }
+
+    pub(crate) fn new(name: &str, signal: Signal, query: &str, steps: Vec<Step>) -> Result<Rule, QueryProblem> {
+        let filter = parse_query(query, signal, Timestamp::from_seconds(1_700_000_000))?;
+        if filter != parse_query(query, signal, Timestamp::from_seconds(1_800_000_000))? {
+            return Err(QueryProblem::RelativeTime);
+        }
+        if constant_result(&filter) == Some(true) && matches!(steps.first(), Some(Step::Drop)) {
+            return Err(QueryProblem::MatchesAll);
+        }
+        CompiledFilter::compile(&filter)?;
+        Ok(Rule { name: name.into(), signal, tenants: Vec::new(), filter, steps })
+    }
+
+    /// Whether it applies to a tenant's records. The collector's own telemetry is changed only by a rule that names its tenant.
+    pub fn applies_to(&self, tenant: &TenantName) -> bool {
+        self.tenants.contains(tenant)
+            || self.tenants.is_empty()
+                && (*tenant != TenantName::self_tenant() || matches!(self.steps[..], [Step::Drop]))
+    }
+}
+
+impl Step {
+    /// Whether it may copy a long text of the record into another field.
+    pub(crate) fn copies_text(&self) -> bool {
+        match self {
+            Step::Parse { .. } => true,
+            Step::Assign { target, .. } => matches!(target, Target::Message | Target::Attribute(_)),
+            Step::Number(_) | Step::Remove(_) | Step::Keep(_) | Step::Drop => false,
+        }
+    }
+}
+
+impl Target {
+    /// The field that a name stands for. Names that describe a sender belong to the resource.
+    pub(crate) fn from_name(name: &str) -> Target {
+        const OF_RESOURCES: [&str; 6] = ["service.", "deployment.", "host.", "k8s.", "container.", "cloud."];
+        match name {
+            "time" => Target::Time { format: None, zone: None },
+            "level" => Target::Level(Vec::new()),
+            "message" | "body" => Target::Message,
+            "trace_id" => Target::TraceId,
+            "span_id" => Target::SpanId,
+            "service" => Target::Resource("service.name".into()),
+            _ if OF_RESOURCES.iter().any(|start| name.starts_with(start)) => Target::Resource(name.into()),
+            _ => Target::Attribute(name.into()),
+        }
+    }
+}
+
+impl QueryProblem {
+    /// Places an error in `text`, before which the parser was given `skipped_bytes`.
+    pub(crate) fn from_syntax(error: search_lang::SearchLangError, text: &str, skipped_bytes: usize) -> QueryProblem {
+        let before = text.get(..error.span.start.saturating_sub(skipped_bytes)).unwrap_or("");
+        QueryProblem::Syntax { column: before.chars().count() + 1, error }
+    }
+}
+
+fn parse_query(query: &str, signal: Signal, now: Timestamp) -> Result<Filter, QueryProblem> {
+    search_lang::parse(query, Present { signal, ..now.into() })
+        .map_err(|error| QueryProblem::from_syntax(error, query, 0))
+}
+
+/// The result of a filter, if its operators alone make it the same for every record.
+fn constant_result(filter: &Filter) -> Option<bool> {
+    if let Filter::And(filters) = filter {
+        combine_constants(filters, false)
+    } else if let Filter::Or(filters) = filter {
+        combine_constants(filters, true)
+    } else if let Filter::Not(inner) = filter {
+        constant_result(inner).map(|result| !result)
+    } else {
+        (*filter == Filter::All).then_some(true)
+    }
+}
+
+/// Evaluates an AND or OR without a record. One operand that is always `decisive` decides it.
+fn combine_constants(filters: &[Filter], decisive: bool) -> Option<bool> {
+    let results: Vec<_> = filters.iter().map(constant_result).collect();
+    if results.contains(&Some(decisive)) { Some(decisive) } else { (!results.contains(&None)).then_some(!decisive) }
+}
