@@ -1,6 +1,7 @@
 //! Finds requests that skip a call, a span or a log line which they used to have, and yet do not fail.
 //!
-//! A swallowed exception or a wrong result often shows in no other way. Each trace counts once for each operation.
+//! A swallowed exception or a wrong result often shows in no other way. Each trace counts once for each operation. A step that is
+//! sampled apart from its requests is left out, because a request may have had it without showing it.
 //! [`frequent`] finds the opposite: a costly step that most requests used to skip.
 
 mod frequent;
@@ -16,6 +17,7 @@ use crate::sample::Sample;
 use basics::Timestamp;
 use executor::QueryError;
 use insights::grid::CELLS;
+use record_store::traffic::Weight;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
@@ -280,6 +282,7 @@ fn ends_in_cache(sample: &Sample, request: usize) -> bool {
 fn steps_of_requests(context: &FindingsContext<'_>, sample: &Sample) -> (Vec<Request>, Vec<(usize, Step, usize)>) {
     let mut requests = Vec::<Request>::new();
     let mut steps = Vec::new();
+    let mut sampled_apart = BTreeSet::new();
     let mut of_span: Vec<Option<u32>> = vec![None; sample.spans.len()];
     let operations = sample
         .operations
@@ -310,15 +313,27 @@ fn steps_of_requests(context: &FindingsContext<'_>, sample: &Sample) -> (Vec<Req
                 // A pool opens connections now and then.
                 let is_step =
                     inner != at && sample.class(inner).uncounted.is_none() && sample.class(inner).proxy.is_none();
-                if is_step {
-                    steps.push((operation, Step::Span(sample.number(inner)), index));
+                if !is_step {
+                    continue;
+                }
+                let step = Step::Span(sample.number(inner));
+                steps.push((operation, step, index));
+                if sample.class(inner).weight > sample.class(at).weight {
+                    sampled_apart.insert((operation, step));
                 }
             }
         }
     }
     for line in sample.lines.iter().filter(|line| line.trouble.is_none()) {
-        let request = sample.span_with(line.span_key).and_then(|at| of_span[at]).map(|index| index as usize);
-        steps.extend(request.map(|index| (requests[index].operation, Step::Line(line.statement), index)));
+        let Some(index) = sample.span_with(line.span_key).and_then(|at| of_span[at]) else { continue };
+        let request = &requests[index as usize];
+        let step = Step::Line(line.statement);
+        steps.push((request.operation, step, index as usize));
+        // The weight of a span may also come from an SDK, so only an equal one shows that both were sampled together.
+        if line.weight != Weight::ONE && line.weight != sample.class(request.span).weight {
+            sampled_apart.insert((request.operation, step));
+        }
     }
+    steps.retain(|(operation, step, _)| !sampled_apart.contains(&(*operation, *step)));
     (requests, steps)
 }

@@ -9,6 +9,7 @@ mod live;
 mod numbers;
 mod recorded;
 mod runtimes;
+mod sampling;
 mod scene;
 mod sidecars;
 mod statements;

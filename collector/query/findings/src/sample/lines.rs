@@ -6,9 +6,9 @@ use crate::context::FindingsContext;
 use basics::TextHash;
 use executor::scanning::{Accumulator, ENTRY_BYTES, HeldMemory, Matches, ParallelAccumulator, Stop, scan_all};
 use executor::{QueryError, QueryGuard};
-use model::{Field, Filter, Level, Severity, TimeRange, Value};
+use model::{Field, Filter, Level, SAMPLE_RATE_KEY, Severity, TimeRange, Value};
 use record_store::Snapshot;
-use record_store::traffic::pairing_key;
+use record_store::traffic::{Weight, pairing_key};
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use text_index::Splitter;
@@ -33,6 +33,8 @@ pub(crate) struct SampledLine {
     pub(crate) statement: u64,
     /// For a warning or an error, its [`shape_key`].
     pub(crate) trouble: Option<u64>,
+    /// How many records it stands for, if an ingestion rule has sampled it.
+    pub(crate) weight: Weight,
 }
 
 /// Stands for a shape.
@@ -115,6 +117,7 @@ impl Accumulator for Reader {
         let times = columns.times()?;
         let severities = columns.severity()?;
         let source_lines = columns.read(|columns| Attributes::new(columns.batch(), &LINE_KEYS))?;
+        let rates = columns.read(|columns| Attributes::new(columns.batch(), &[SAMPLE_RATE_KEY]))?;
         for row in rows {
             let Some(span_key) = pairing_key(&trace_ids[row], &span_ids[row]) else { continue };
             guard.spend(messages.work(row))?;
@@ -128,7 +131,11 @@ impl Accumulator for Reader {
             let is_trouble = Severity(severities[row]).level() >= Some(Level::Warn);
             let trouble =
                 is_trouble.then(|| shape_key(self.splitter.split(&message).map_or(&message, |split| split.shape)));
-            self.lines.push(SampledLine { span_key, time: times[row], statement, trouble });
+            let weight = match rates.values(row).next() {
+                Some((_, Value::Double(rate))) => Weight::from_rate(rate),
+                Some(_) | None => Weight::ONE,
+            };
+            self.lines.push(SampledLine { span_key, time: times[row], statement, trouble, weight });
         }
         Ok(())
     }

@@ -2,11 +2,15 @@
 
 use crate::labels::cut;
 use crate::limits::LABEL_BYTES_MAX;
+use crate::numbers::{from_count, to_count};
 use crate::table::counted::{CountedMetric, Measurement, OTHER, Tier, WithHistory};
 use crate::table::{FamilyKind, Table};
 use crate::timing::Timing;
 use basics::Timestamp;
-use model::{DecodedRecords, ENVIRONMENT_LABELS, Environment, Level, Severity, UNNAMED_SERVICE};
+use model::{
+    DecodedRecords, ENVIRONMENT_LABELS, Environment, Level, SAMPLE_RATE_KEY, SAMPLING_WEIGHT_MAX, Severity,
+    UNNAMED_SERVICE, ValueKind,
+};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 const RECORDS: CountedMetric = ("log_records_total", FamilyKind::Counter, "Log records by service and level.");
@@ -37,6 +41,7 @@ impl Table {
             services.iter().map(|service| (xxh3_64_with_seed(service.as_bytes(), !self.seed), *service)).collect();
         let lags =
             self.counting.lags.for_streams(hashes, &batch.stream, |row| record_time(batch, received, row), received);
+        let rate_key = batch.attributes.keys.iter().position(|key| **key == *SAMPLE_RATE_KEY);
         // By stream and level; the last is for records without one.
         let mut runs = vec![[Run::default(); Level::ALL.len() + 1]; services.len()];
         for (row, stream) in batch.stream.iter().map(|stream| *stream as usize).enumerate() {
@@ -46,14 +51,15 @@ impl Table {
             };
             let level = severity.level();
             let timing = lags[stream].timing(record_time(batch, received, row));
+            let weight = rate_key.map_or(1, |key| record_weight(batch, received, row, key));
             let run = &mut runs[stream]
                 [Level::ALL.iter().position(|candidate| Some(*candidate) == level).unwrap_or(Level::ALL.len())];
             match &mut run.pending {
-                Some((known, count)) if *known == timing => *count += 1,
+                Some((known, count)) if *known == timing => *count = count.saturating_add(weight),
                 Some(_) | None => {
                     let (service, environment) = senders[stream];
                     self.count_run(run, service, environment, level, received, history);
-                    run.pending = Some((timing, 1));
+                    run.pending = Some((timing, weight));
                 }
             }
         }
@@ -105,6 +111,18 @@ impl Table {
             [(ENVIRONMENT_LABELS[0], environment), ("level", level.map_or("", Level::name)), ("service", service)];
         (self.counted_series([RECORDS], &labels, tier, received).map(|[index]| index), tier)
     }
+}
+
+/// How many records one stands for. `key` is the number of [`SAMPLE_RATE_KEY`].
+///
+/// A fraction is rounded up in that share of the records, so that sums stay right.
+fn record_weight(batch: &DecodedRecords, received: Timestamp, row: usize, key: usize) -> u32 {
+    let attributes = &batch.attributes;
+    let entry = attributes.entries(row).find(|entry| attributes.key[*entry] as usize == key);
+    let Some(entry) = entry.filter(|entry| attributes.kind[*entry] == ValueKind::Double) else { return 1 };
+    let rate = f64::from_bits(attributes.bits[entry]).clamp(1.0, SAMPLING_WEIGHT_MAX);
+    let draw = from_count(xxh3_64_with_seed(&received.0.to_le_bytes(), row as u64) >> 48) / 65_536.0;
+    u32::try_from(to_count(rate + draw).max(1)).unwrap_or(1)
 }
 
 /// Returns the time of a record, or else when it was observed or received.

@@ -26,9 +26,16 @@ impl Weight {
     pub const ONE: Weight = Weight(UNIT);
 
     /// The weight that a trace state asks for.
-    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "weights are between 1 and 2^24")]
     pub fn from_trace_state(trace_state: &str) -> Weight {
-        Weight((model::sampling_weight(trace_state) * UNIT as f64).round() as u64)
+        Weight::from_rate(model::sampling_weight(trace_state))
+    }
+
+    /// The weight of a record that was kept as one of `rate`.
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "weights are between 1 and 2^24")]
+    pub fn from_rate(rate: f64) -> Weight {
+        // `max` comes first, because it also replaces a NaN.
+        let rate = rate.max(1.0);
+        Weight((rate.min(model::SAMPLING_WEIGHT_MAX) * UNIT as f64).round() as u64)
     }
 
     /// What this many spans stand for.
