@@ -18,6 +18,7 @@ mod statements;
 mod text_attributes;
 mod trace_key;
 pub mod traffic;
+mod usage;
 pub mod versions;
 
 pub use baseline::compared_from;
@@ -38,3 +39,4 @@ pub use services::{
 pub use statements::{Statement, StatementCaller, StatementsRequest, StatementsResult, statements};
 pub use trace_key::trace_key;
 pub use traffic::for_each_stream;
+pub use usage::{Usage, UsageGroup, usage};

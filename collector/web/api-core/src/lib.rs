@@ -22,6 +22,7 @@ pub mod params;
 pub mod query;
 pub mod render;
 pub mod response;
+pub mod sampling;
 pub mod state;
 pub mod stats;
 pub mod tail;

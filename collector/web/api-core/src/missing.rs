@@ -46,6 +46,7 @@ impl DataGaps {
     /// Combines the missing data with the reason why a query ended early.
     pub fn with(&self, cut_short: Option<CutShort>) -> Completeness {
         Completeness {
+            sampled: false,
             cut_short: CutShortReason(self.reason(cut_short.map(CutShort::name)).map(str::to_owned)),
             missing: self.listed(),
         }

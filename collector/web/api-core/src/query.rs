@@ -11,6 +11,7 @@ use crate::limits::TRACE_SPANS_MAX;
 use crate::missing::DataGaps;
 use crate::params::{FilterParams, closed, given, parse_filter};
 use crate::response::{BufferedResponse, ResponseWriter};
+use crate::sampling;
 use crate::state::{QueryState, Routes};
 use crate::stats::build_explanation;
 use api_types::stats::Effort;
@@ -185,6 +186,17 @@ impl<'g> QueryContext<'g> {
     /// The data of other collectors that the response may lack.
     pub fn lacks(&self) -> DataGaps {
         self.lacks.borrow().clone()
+    }
+
+    /// Whether ingestion rules have sampled any of the records that a search is about.
+    pub fn is_sampled(&self, filter: &Filter, range: TimeRange) -> bool {
+        self.has_sampled(&self.snapshot(), filter, range)
+    }
+
+    /// Like [`QueryContext::is_sampled`], for the records of any signal.
+    pub fn has_sampled(&self, snapshot: &Snapshot, filter: &Filter, range: TimeRange) -> bool {
+        sampling::may_have_sampled(&self.state, self.tenant, snapshot, self.guard)
+            && sampling::is_sampled(snapshot, filter, range, self.guard)
     }
 
     /// Reads the spans of a trace in all environments, with a warning if another collector may have more.

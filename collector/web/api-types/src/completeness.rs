@@ -7,6 +7,10 @@ use service::json::Time;
 /// The value of `cut_short` when nothing else is wrong with the response.
 pub const MISSING: &str = "missing";
 
+/// What [`Completeness::sampled`] means, for people.
+pub const SAMPLED: &str =
+    "ingestion rules keep only a share of these records, so some are missing, and counts are too low";
+
 /// The fields that say whether a response is complete.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[schemars(description = "")]
@@ -15,6 +19,10 @@ pub struct Completeness {
     /// The collectors whose data may be missing. Absent when there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<MissingCollector>,
+    /// Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+    /// of the kept ones. Absent otherwise.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub sampled: bool,
 }
 
 /// Data of another collector that has not reached this one.

@@ -1,6 +1,7 @@
 //! Advice for senders, the loss ledger, and refused requests.
 
 use crate::completeness::Completeness;
+use crate::ingestion_rules::RuleEffect;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::json::Time;
@@ -69,6 +70,9 @@ pub struct IngestPage {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub wal: Option<WalState>,
     pub replay: Replay,
+    /// Why the file of ingestion rules cannot be loaded, while its earlier rules stay in effect. Requires the admin scope.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rules_error: Option<String>,
     /// For `logs`, `spans` and `metrics`: the rules in order, then the default. Without the admin scope, only the rules for the
     /// caller's tenant.
     pub retention: BTreeMap<String, Vec<Retention>>,
@@ -108,8 +112,11 @@ pub struct Account {
     pub retries: u64,
     /// Secrets that were masked since the process started, by preset or rule of `collector.mask`.
     pub masked: BTreeMap<String, u64>,
-    /// Records that were dropped since the process started, by rule of `collector.mask.drop`.
+    /// Records that were dropped since the process started, by ingestion rule.
     pub dropped_by_rule: BTreeMap<String, u64>,
+    /// What each ingestion rule did since the process started.
+    #[serde(default)]
+    pub rules: Vec<RuleEffect>,
     /// Records that were received since the process started, by protocol: `otlp`, `remote_write`, `loki`, `elasticsearch`,
     /// `zipkin`, `syslog`, `scrape`, or `file` for `outrigger send`.
     #[serde(default)]

@@ -25,6 +25,7 @@ pub mod fields;
 pub mod findings;
 pub mod gate;
 pub mod ingestion;
+pub mod ingestion_rules;
 pub mod journey;
 pub mod names;
 pub mod no_results;

@@ -49,7 +49,11 @@ fn list(ctx: &QueryContext<'_>, params: ExceptionsParams) -> Result<BufferedResp
     let is_explained = flag("explain", params.explain.as_deref())?;
     ctx.is_about(range);
     let request = ExceptionsRequest { range, service: params.service };
-    let found = insights::exceptions(ctx.state.snapshots(ctx.tenant).each_ref(), &request, ctx.guard)?;
+    let snapshots = ctx.state.snapshots(ctx.tenant);
+    let found = insights::exceptions(snapshots.each_ref(), &request, ctx.guard)?;
+    let mut effort = ctx.effort(found.scanned, found.cut_short, is_explained.then_some(&found.work));
+    let problems = ctx.filter("level>=warn", present)?;
+    effort.cut_short.sampled = snapshots.iter().any(|snapshot| ctx.has_sampled(snapshot, &problems, range));
     // The trend covers the time that has data.
     let first = range.start.max(found.known_from);
     let interval = round_interval(range.end.since(first), TREND_BUCKETS);
@@ -72,7 +76,7 @@ fn list(ctx: &QueryContext<'_>, params: ExceptionsParams) -> Result<BufferedResp
         interval_ms: interval.as_secs_f64() * 1000.0,
         known_from: Time::new(found.known_from),
         range: to_range(range),
-        effort: ctx.effort(found.scanned, found.cut_short, is_explained.then_some(&found.work)),
+        effort,
     })
 }
 

@@ -103,3 +103,15 @@ pub(crate) const GROUPS_DEFAULT: usize = 100;
 pub(crate) const GROUPS_MAX: usize = 500;
 /// Most buckets in the trend of a group of exceptions.
 pub(crate) const TREND_BUCKETS: u32 = 30;
+
+/// The stored records of each signal on which draft rules are tried.
+pub(crate) const PREVIEW_RECORDS: usize = 300;
+/// The examples of a preview: by default, and at most.
+pub(crate) const PREVIEW_EXAMPLES_DEFAULT: usize = 5;
+pub(crate) const PREVIEW_EXAMPLES_MAX: usize = 100;
+/// A longer value in an example is cut.
+pub(crate) const PREVIEW_VALUE_BYTES_MAX: usize = 4 * 1024;
+
+/// The services, and the patterns, that are ranked by their size: by default, and at most.
+pub(crate) const USAGE_ROWS_DEFAULT: usize = 10;
+pub(crate) const USAGE_ROWS_MAX: usize = 100;

@@ -170,6 +170,8 @@ fn query_tables(document: fn() -> Value) -> [Routes; 2] {
     ingestion::ledger::declare(&mut general);
     ingestion::refused::declare(&mut general);
     ingestion::advice::declare(&mut general);
+    ingestion::preview::declare(&mut general);
+    ingestion::usage::declare(&mut general);
     bridges::declare(&mut general);
     general.add_document("/api/v1/openapi.json", document);
     [general, of_spans]

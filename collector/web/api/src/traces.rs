@@ -90,11 +90,9 @@ fn search(ctx: &QueryContext<'_>, params: TracesParams) -> Result<BufferedRespon
     let response = executor::traces(&ctx.snapshot(), &request, ctx.guard)?;
     let traces =
         response.traces.iter().take(limit).map(|trace| TraceSummary { matched: Some(trace.matched), ..summary(trace) });
-    ctx.json(&Traces {
-        has_more: response.traces.len() > limit,
-        traces: traces.collect(),
-        effort: ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work)),
-    })
+    let mut effort = ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work));
+    effort.cut_short.sampled = ctx.is_sampled(&request.filter, range);
+    ctx.json(&Traces { has_more: response.traces.len() > limit, traces: traces.collect(), effort })
 }
 
 fn summary(trace: &executor::TraceSummary) -> TraceSummary<'_> {

@@ -79,6 +79,9 @@ impl Report {
 
     /// Records what a response lacks, unless an earlier response has reported that.
     pub(crate) fn note_completeness(&mut self, completeness: &Completeness) {
+        if completeness.sampled {
+            self.leave_out(format!("The result is from a sample: {}.", api_types::completeness::SAMPLED));
+        }
         self.cut_short = self.cut_short.take().or(completeness.reason().map(str::to_owned));
         if self.missing.is_empty() {
             self.missing.clone_from(&completeness.missing);

@@ -2,13 +2,16 @@
 //!
 //! The write-ahead log, the disk and how fast both fill are those of all tenants: that is for scope admin. Others see what is theirs.
 
+use super::preview::rule_effect;
 use api_core::access::Access;
 use api_core::query::QueryContext;
 use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes, SignalStore};
 use api_types::ingestion::{Account, IngestPage, PartsState, RefusedCount, Replay, Retention, SignalStorage, WalState};
+use api_types::ingestion_rules::RuleEffect;
 use axum::extract::State;
 use basics::{TenantId, TenantName};
+use ingest_rules::ActiveRules;
 use pipeline::{AccountView, LogView, ReplayProgress};
 use record_store::{DaysLeft, PartStats, RecordStore, RetentionRule, RetentionRules};
 use service::ApiError;
@@ -44,7 +47,9 @@ fn page(ctx: &QueryContext<'_>, tenant: TenantName, sees_all: bool) -> Result<Bu
             ingest.list_idle_rules(tenant, &mut view);
         }
         let name = state.ingest.tenants().name_for(tenant).map_or_else(|| tenant.to_string(), |name| name.to_string());
-        accounts.push(account(name, signal.name(), view));
+        let mut account = account(name, signal.name(), view);
+        account.rules = in_effect(account.rules, state.ingest.active_rules());
+        accounts.push(account);
     }
     let ReplayProgress { is_replaying, replayed_entries, entries } = state.ingest.log().replay_progress();
     let replay = Replay {
@@ -58,13 +63,30 @@ fn page(ctx: &QueryContext<'_>, tenant: TenantName, sees_all: bool) -> Result<Bu
         .collect();
     if !sees_all {
         let [logs, spans] = [&state.logs, &state.spans].map(|of| own_storage(of, caller_tenant));
-        return ctx.json(&IngestPage { accounts, logs, spans, wal: None, replay, retention });
+        return ctx.json(&IngestPage { accounts, logs, spans, wal: None, replay, rules_error: None, retention });
     }
     let both = [&state.logs, &state.spans];
     let left = record_store::days_left(both.iter().map(|of| (&*of.store, of.retention)), state.clock.now());
     let [logs, spans] = [0, 1]
         .map(|index| SignalStorage { parts: parts_state(&both[index].store, left.get(index).copied().flatten()) });
-    ctx.json(&IngestPage { accounts, logs, spans, wal: Some(wal_state(state.ingest.log().view())), replay, retention })
+    ctx.json(&IngestPage {
+        accounts,
+        logs,
+        spans,
+        wal: Some(wal_state(state.ingest.log().view())),
+        replay,
+        rules_error: state.ingest.active_rules().error(),
+        retention,
+    })
+}
+
+/// Leaves out the ingestion rules that a reload has removed, and puts the others in the order in which they run.
+fn in_effect(mut effects: Vec<RuleEffect>, active: &ActiveRules) -> Vec<RuleEffect> {
+    let rules = active.matching(&|_| true);
+    let position = |effect: &RuleEffect| rules.iter().position(|rule| *rule.name == effect.name);
+    effects.retain(|effect| position(effect).is_some());
+    effects.sort_by_cached_key(position);
+    effects
 }
 
 /// The rules of one tenant, which name no other, or those of all.
@@ -133,8 +155,9 @@ fn account(tenant: String, signal: &'static str, view: AccountView) -> Account {
         .into_iter()
         .map(|(reason, refused)| (reason.to_owned(), RefusedCount { requests: refused.requests, bytes: refused.bytes }))
         .collect();
-    let [masked, dropped_by_rule] = [view.by_rule.masked, view.by_rule.dropped]
-        .map(|counts| counts.into_iter().map(|(rule, count)| (rule.to_string(), count)).collect());
+    let masked = view.by_rule.masked.into_iter().map(|(rule, count)| (rule.to_string(), count)).collect();
+    let rules: Vec<_> =
+        view.by_rule.ingestion.into_iter().map(|(name, count)| rule_effect(&name, signal, count)).collect();
     let [rejected, dropped] = [view.rejected, view.dropped]
         .map(|counts| counts.into_iter().map(|(reason, count)| (reason.to_owned(), count)).collect());
     Account {
@@ -148,7 +171,8 @@ fn account(tenant: String, signal: &'static str, view: AccountView) -> Account {
         refused,
         retries: view.retries,
         masked,
-        dropped_by_rule,
+        dropped_by_rule: rules.iter().map(|rule| (rule.name.clone(), rule.dropped)).collect(),
+        rules,
         received_by_protocol: view.by_protocol.into_iter().map(|(way, count)| (way.name().to_owned(), count)).collect(),
         is_balanced,
     }

@@ -82,13 +82,15 @@ fn values(ctx: &QueryContext<'_>, params: ValuesParams) -> Result<BufferedRespon
         PipelineRows::Table { rows, .. } => rows.iter().map(|row| value(row)).collect(),
         PipelineRows::Records(_) => Vec::new(),
     };
+    let mut effort = ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work));
+    effort.cut_short.sampled = ctx.is_sampled(&request.filter, range);
     ctx.json(&FieldValues {
         approximate: response.is_approximate,
         field: search_lang::field_name(&field, present.signal),
         has_more: response.has_more,
         matched: response.matched,
         values,
-        effort: ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work)),
+        effort,
     })
 }
 

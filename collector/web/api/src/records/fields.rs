@@ -47,6 +47,8 @@ fn fields(ctx: &QueryContext<'_>, params: FieldsParams) -> Result<BufferedRespon
     let records_max = number("sample", params.sample.as_deref(), 1..=FIELDS_SAMPLE_MAX, FIELDS_SAMPLE_DEFAULT)?;
     let request = FieldsRequest { filter, range, records_max };
     let response = executor::fields(&ctx.snapshot(), &request, ctx.guard)?;
+    let mut effort = ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work));
+    effort.cut_short.sampled = ctx.is_sampled(&request.filter, range);
     ctx.json(&Fields {
         fields: response
             .fields
@@ -57,7 +59,7 @@ fn fields(ctx: &QueryContext<'_>, params: FieldsParams) -> Result<BufferedRespon
         has_more: response.fields.len() > limit,
         is_sample: response.is_sample,
         records: response.records,
-        effort: ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work)),
+        effort,
     })
 }
 

@@ -76,11 +76,13 @@ fn histogram(ctx: &QueryContext<'_>, params: HistogramParams) -> Result<Buffered
         Some(_) => executor::histogram(&ctx.snapshot(), &request, guard)?,
         None => HistogramResult::without_records(&request, guard)?,
     };
+    let mut effort = ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work));
+    effort.cut_short.sampled = ctx.is_sampled(&request.filter, range);
     ctx.json(&Histogram {
         buckets: response.buckets.iter().map(bucket).collect(),
         interval_ms: interval.as_secs_f64() * 1000.0,
         matched: response.matched,
-        effort: ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work)),
+        effort,
     })
 }
 

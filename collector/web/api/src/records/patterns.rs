@@ -62,13 +62,15 @@ fn patterns(ctx: &QueryContext<'_>, params: PatternsParams) -> Result<BufferedRe
     let bucket = TimeStep { width, zone: present.zone };
     let request = PatternsRequest { filter, range, count, bucket, now: present.now };
     let response = executor::patterns(&ctx.snapshot(), &request, ctx.guard)?;
+    let mut effort = ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work));
+    effort.cut_short.sampled = ctx.is_sampled(&request.filter, range);
     ctx.json(&Patterns {
         bucket_starts: response.bucket_starts.iter().copied().map(Time::new).collect(),
         has_more: response.has_more,
         interval_ms: width.as_secs_f64() * 1000.0,
         matched: response.matched,
         patterns: response.patterns.iter().map(pattern).collect(),
-        effort: ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work)),
+        effort,
     })
 }
 

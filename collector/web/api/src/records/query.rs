@@ -17,6 +17,7 @@ use api_core::response::{BufferedResponse, JSON, ResponseWriter, StopReason};
 use api_core::state::{QueryState, Routes};
 use api_core::stats::build_explanation;
 use api_core::{json, render};
+use api_types::completeness::Completeness;
 use api_types::no_results::Nothing;
 use api_types::search::{QueryResponse, QuerySummary};
 use axum::extract::{Request, State};
@@ -112,9 +113,10 @@ fn respond(ctx: &QueryContext<'_>, input: SearchInput) -> Result<BufferedRespons
     let result = executor::pipeline(&snapshot, &request, guard)?;
     let nothing = if wants_reason { no_results::diagnose_pipes(&snapshot, &request, &result, ctx)? } else { None };
     drop(snapshot);
+    let sampled = ctx.is_sampled(&request.filter, range);
     let form = Form { as_ndjson, is_explained };
     render_result(
-        SearchOutput { result, fetches: guard.fetches(), nothing, lacks: ctx.lacks() },
+        SearchOutput { result, fetches: guard.fetches(), nothing, lacks: ctx.lacks(), sampled },
         form,
         ctx.text(),
         || ctx.took(),
@@ -131,14 +133,15 @@ struct SearchOutput {
     fetches: executor::Fetches,
     nothing: Option<Nothing>,
     lacks: DataGaps,
+    sampled: bool,
 }
 
 /// Consumes the rows too, so they are freed before their text waits for its reader.
 fn summary(output: SearchOutput, is_explained: bool, took: Duration) -> QuerySummary {
-    let SearchOutput { result, fetches, nothing, lacks } = output;
+    let SearchOutput { result, fetches, nothing, lacks, sampled } = output;
     QuerySummary {
         approximate: result.is_approximate,
-        cut_short: lacks.with(result.cut_short),
+        cut_short: Completeness { sampled, ..lacks.with(result.cut_short) },
         explain: is_explained.then(|| build_explanation(&result.work, fetches)),
         has_more: result.has_more,
         matched: result.matched,

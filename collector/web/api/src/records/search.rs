@@ -16,6 +16,7 @@ use api_core::response::{BufferedResponse, JSON, ResponseWriter, StopReason};
 use api_core::state::{QueryState, Routes};
 use api_core::stats::build_explanation;
 use api_core::{cursor, json, render};
+use api_types::completeness::Completeness;
 use api_types::no_results::Nothing;
 use api_types::search::{SearchResponse, SearchSummary};
 use axum::extract::{Request, State};
@@ -170,8 +171,16 @@ pub(crate) fn search(ctx: &QueryContext<'_>, input: SearchInput) -> Result<Buffe
         None
     };
     drop(snapshot);
-    let output =
-        SearchOutput { result, newest_sequence, is_explained, fetches: guard.fetches(), nothing, lacks: ctx.lacks() };
+    let sampled = ctx.is_sampled(&request.filter, range);
+    let output = SearchOutput {
+        result,
+        newest_sequence,
+        is_explained,
+        fetches: guard.fetches(),
+        nothing,
+        lacks: ctx.lacks(),
+        sampled,
+    };
     render_result(output, as_ndjson, ctx.text(), || ctx.took())
 }
 
@@ -194,6 +203,7 @@ struct SearchOutput {
     result: executor::SearchResult,
     newest_sequence: Option<String>,
     lacks: DataGaps,
+    sampled: bool,
     is_explained: bool,
     fetches: executor::Fetches,
     /// Why nothing was found, if requested.
@@ -202,9 +212,9 @@ struct SearchOutput {
 
 /// Consumes the records too, so they are freed before their text waits for its reader.
 fn summary(output: SearchOutput, took: Duration) -> SearchSummary {
-    let SearchOutput { result, newest_sequence, is_explained, fetches, nothing, lacks } = output;
+    let SearchOutput { result, newest_sequence, is_explained, fetches, nothing, lacks, sampled } = output;
     SearchSummary {
-        cut_short: lacks.with(result.cut_short),
+        cut_short: Completeness { sampled, ..lacks.with(result.cut_short) },
         explain: is_explained.then(|| build_explanation(&result.work, fetches)),
         matched: result.matched,
         newest_sequence,

@@ -3,6 +3,7 @@
 use super::params::{Request, invalid};
 use api_core::missing::DataGaps;
 use api_core::query::{QueryContext, hold_regexes};
+use api_core::sampling;
 use basics::ErrorClass;
 use executor::scanning::Stop;
 use executor::{
@@ -43,15 +44,26 @@ pub(super) struct Reader<'g> {
     memory: SeriesGuard,
     pub(super) warnings: Vec<String>,
     lacks: DataGaps,
+    /// The lines may be sampled, and no warning says so yet.
+    checks_sampling: bool,
 }
 
 impl<'g> Reader<'g> {
     pub(super) fn new(snapshot: Snapshot, guard: &'g QueryGuard) -> Reader<'g> {
-        Reader { snapshot, guard, memory: guard.for_series(), warnings: Vec::new(), lacks: DataGaps::default() }
+        Reader {
+            snapshot,
+            guard,
+            memory: guard.for_series(),
+            warnings: Vec::new(),
+            lacks: DataGaps::default(),
+            checks_sampling: false,
+        }
     }
 
     pub(super) fn from_ctx(ctx: &QueryContext<'g>) -> Reader<'g> {
-        Reader { lacks: ctx.lacks(), ..Reader::new(ctx.snapshot(), ctx.guard) }
+        let snapshot = ctx.snapshot();
+        let checks_sampling = sampling::may_have_sampled(&ctx.state, ctx.tenant, &snapshot, ctx.guard);
+        Reader { lacks: ctx.lacks(), checks_sampling, ..Reader::new(snapshot, ctx.guard) }
     }
 
     /// Reads a log query.
@@ -72,6 +84,7 @@ impl<'g> Reader<'g> {
     pub(super) fn lines(&mut self, request: &LinesRequest<'_>) -> Result<SearchResult, ApiError> {
         let response = executor::lines(&self.snapshot, request, self.guard).map_err(refused)?;
         self.note_missing(request.range);
+        self.note_sampling(request.plan, request.range);
         self.note(response.cut_short);
         Ok(response)
     }
@@ -79,12 +92,25 @@ impl<'g> Reader<'g> {
     /// Computes a function over the lines of each window that are within `range`.
     pub(super) fn count(&mut self, request: RangeRequest<'_>) -> Result<CountResult, ApiError> {
         let response = executor::count_range(&self.snapshot, request, self.guard).map_err(refused)?;
-        self.note_missing(request.windows.range().intersect(request.range));
+        let range = request.windows.range().intersect(request.range);
+        self.note_missing(range);
+        if self.checks_sampling
+            && let Ok(plan) = self.plan(request.logs, range)
+        {
+            self.note_sampling(&plan, range);
+        }
         self.note(response.cut_short);
         if response.is_approximate && !self.warnings.iter().any(|warning| warning == APPROXIMATE) {
             self.warnings.push(APPROXIMATE.to_owned());
         }
         Ok(response)
+    }
+
+    fn note_sampling(&mut self, plan: &Plan, range: TimeRange) {
+        if self.checks_sampling && sampling::is_sampled(&self.snapshot, &plan.filter, range, self.guard) {
+            self.checks_sampling = false;
+            self.warnings.push(api_types::completeness::SAMPLED.to_owned());
+        }
     }
 
     /// The series that have lines in a range, each with their number.

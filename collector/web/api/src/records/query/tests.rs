@@ -30,8 +30,13 @@ fn output(query: &str, as_ndjson: bool) -> String {
     let result =
         executor::pipeline(&RecordStore::new(model::Signal::Logs).snapshot(TenantId(0)), &request, &guard).unwrap();
     let text = ResponseWriter::new(memory, &guard);
-    let output =
-        SearchOutput { result, fetches: executor::Fetches::default(), nothing: None, lacks: DataGaps::default() };
+    let output = SearchOutput {
+        result,
+        fetches: executor::Fetches::default(),
+        nothing: None,
+        lacks: DataGaps::default(),
+        sampled: false,
+    };
     let result = render_result(output, Form { as_ndjson, is_explained: false }, text, || Duration::ZERO).unwrap();
     String::from_utf8(result.chunks.concat()).unwrap()
 }

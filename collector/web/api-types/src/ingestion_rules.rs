@@ -1,0 +1,86 @@
+//! The effect of ingestion rules, and what takes the most space.
+
+use crate::completeness::Completeness;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// What one rule did, or would do.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct RuleEffect {
+    /// The rule's name.
+    pub name: String,
+    /// `logs` or `spans`.
+    pub signal: String,
+    /// Records that its query selected.
+    pub matched: u64,
+    /// Those of them that it dropped, or did not keep in its sample.
+    pub dropped: u64,
+    /// Those of them that it left unchanged, because a step failed.
+    pub failed: u64,
+    /// Why a step failed most recently.
+    pub problem: Option<String>,
+}
+
+/// What draft rules would make of stored records.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct RulesPreview {
+    /// Stored records in the range that a rule's query selects.
+    pub matched: u64,
+    /// The even sample of them that the rules were tried on.
+    pub tried: u64,
+    /// What each rule did to that sample.
+    pub rules: Vec<RuleEffect>,
+    /// Some records of the sample. Different outcomes take turns.
+    pub examples: Vec<RuleExample>,
+    #[serde(flatten)]
+    pub cut_short: Completeness,
+}
+
+/// One record before and after the rules.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct RuleExample {
+    /// The rule that drops it, if one does.
+    pub dropped_by: Option<String>,
+    /// The rules that fail on it, each as its name, a colon and the reason.
+    pub problems: Vec<String>,
+    /// Its time, level, service and body, and each other field that changes.
+    pub fields: Vec<FieldChange>,
+}
+
+/// A field as text; null where the record lacks it.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct FieldChange {
+    pub name: String,
+    pub before: Option<String>,
+    pub after: Option<String>,
+}
+
+/// What takes the most space in a time range. All figures are estimates from an even sample.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct StorageUsage {
+    /// The stored bytes of all logs and spans in the range.
+    pub bytes: u64,
+    /// The logs and the spans of each service, largest first.
+    pub services: Vec<UsageRow>,
+    /// The patterns of log messages and the names of spans, by service, largest first.
+    pub patterns: Vec<UsageRow>,
+    #[serde(flatten)]
+    pub cut_short: Completeness,
+}
+
+/// A group of records.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct UsageRow {
+    /// `logs` or `spans`.
+    pub signal: String,
+    pub service: String,
+    /// The pattern of their messages, or the name of the spans; null for all records of the service.
+    pub pattern: Option<String>,
+    pub records: u64,
+    /// Compressed, with their share of the indexes.
+    pub bytes: u64,
+    /// The search that finds them.
+    pub query: String,
+    /// A file of ingestion rules that keeps a tenth of them.
+    pub rule: String,
+}
