@@ -51,6 +51,9 @@ pub(crate) enum Command {
     QueueBridge(StartArgs),
     /// Load log files or a pipe, or follow files with -f
     Send(crate::commands::send::SendArgs),
+    /// Try ingestion rules on stored records, and see what takes the most space
+    #[command(subcommand)]
+    Ingestion(crate::commands::ingestion::IngestionCommand),
     /// Search logs, or follow them with -f
     Logs(LogsArgs),
     /// Run a log query with pipes, such as 'error | stats count() by service'

@@ -77,6 +77,7 @@ fn run(line: CommandLine) -> Result<(), Failure> {
         Some(Command::Ready(args)) => in_a_runtime(commands::ready::run(args)),
         Some(Command::Mark(args)) => in_a_runtime(commands::mark::run(args)),
         Some(Command::Silence(command)) => in_a_runtime(commands::silence::run(command)),
+        Some(Command::Ingestion(command)) => in_a_runtime(commands::ingestion::run(command)),
         Some(Command::Send(args)) => in_a_runtime(commands::send::run(args)),
         Some(Command::Demo(args)) => in_a_runtime(commands::demo::run(args)),
         Some(Command::Queue(command)) => in_a_runtime(commands::queue::run(command)),

@@ -7,6 +7,7 @@ pub(crate) mod query_result;
 pub(crate) mod records;
 pub(crate) mod report;
 pub(crate) mod response;
+pub(crate) mod rule_effects;
 pub(crate) mod table;
 pub(crate) mod traces;
 pub(crate) mod values;

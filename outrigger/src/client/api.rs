@@ -55,6 +55,8 @@ pub(crate) struct Page {
     pub(crate) cut_short: Option<String>,
     /// The collectors whose data may be missing.
     pub(crate) missing: Vec<MissingCollector>,
+    /// Ingestion rules keep only a share of these records.
+    pub(crate) is_sampled: bool,
     /// The newest sequence in the collector's store at the time; `None` when it is empty or still replaying.
     pub(crate) newest_sequence: Option<String>,
     pub(crate) scanned: u64,
@@ -183,6 +185,7 @@ fn page_from_response(SearchResponse { records, summary }: SearchResponse) -> Pa
     Page {
         next: summary.next,
         cut_short: summary.cut_short.reason().map(str::to_owned),
+        is_sampled: summary.cut_short.sampled,
         missing: summary.cut_short.missing,
         newest_sequence: summary.newest_sequence.filter(|text| is_cursor(text)),
         scanned: summary.scanned,

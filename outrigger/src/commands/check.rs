@@ -65,6 +65,10 @@ fn check(args: &CheckArgs) -> Result<CheckedFiles, Failure> {
     if let Some(oidc) = &loaded.config.collector.sign_in.oidc {
         text.push_str(&format!("sign-in with {}; redirect URI: {}\n", oidc.shown_name(), oidc.redirect_uri()));
     }
+    if let Some(path) = &loaded.config.collector.ingestion_rules {
+        collector::read_ingestion_rules(path).map_err(|error| Failure::invalid(error.to_string()))?;
+        text.push_str(&format!("ingestion rules are valid: {}\n", path.display()));
+    }
     let rules = &loaded.config.collector.rules;
     text.extend(rules.warnings(&credentials.auth).iter().map(|warning| format!("warning: {warning}\n")));
     let report = collector::check_rules(&rules.files);
@@ -77,7 +81,12 @@ fn with_config_tip(mut failure: Failure, files: &[PathBuf]) -> Failure {
     if let [file] = files
         && failure.message.contains("; allowed: groups\n")
     {
-        let tip = format!("pass a configuration file with --config: outrigger check --config {}", file.display());
+        let tip = if std::fs::read_to_string(file).is_ok_and(|text| text.lines().any(|line| line.starts_with("rules:")))
+        {
+            format!("try ingestion rules with: outrigger ingestion try {}", file.display())
+        } else {
+            format!("pass a configuration file with --config: outrigger check --config {}", file.display())
+        };
         failure.message.push_str(&format!("\n  tip: {tip}"));
     }
     failure

@@ -106,6 +106,9 @@ pub(crate) async fn run(args: LogsArgs) -> Result<(), Failure> {
     if let Some(reason) = &page.cut_short {
         note(&cut_short_text(reason, &page.missing));
     }
+    if page.is_sampled {
+        note(api_types::completeness::SAMPLED);
+    }
     let is_whole = limit > 0 && page.cut_short.as_deref().is_none_or(|reason| reason == "missing");
     if is_whole && page.records.is_empty() {
         eprint!("{}", nothing::describe(page.nothing.as_ref()));
@@ -161,6 +164,7 @@ async fn fetch(client: &ApiClient, args: &LogsArgs, limit: usize) -> Result<Page
         }
         let stands_still = page.next.is_some() && page.next == cursor;
         whole.records.extend(page.records);
+        whole.is_sampled |= page.is_sampled;
         whole.cut_short =
             whole.cut_short.take().filter(|reason| reason != "missing" || page.cut_short.is_none()).or(page.cut_short);
         if whole.missing.is_empty() {

@@ -3,14 +3,15 @@
 use crate::failure::Failure;
 use crate::terminal::note;
 use crate::terminal::text::{escaped, json_line};
-use api_types::completeness::{Completeness, MissingCollector};
+use api_types::completeness::{Completeness, MissingCollector, SAMPLED};
 use serde::Deserialize;
 use serde_json::Value;
 use std::io::{self, IsTerminal};
 
 /// What a response lacks, and what helps; `None` when it is complete.
 pub(crate) fn incomplete_text(completeness: &Completeness) -> Option<String> {
-    Some(cut_short_text(completeness.reason()?, &completeness.missing))
+    let reason = completeness.reason().map(|reason| cut_short_text(reason, &completeness.missing));
+    reason.or_else(|| completeness.sampled.then(|| SAMPLED.to_owned()))
 }
 
 /// Like [`incomplete_text`], for the values of `cut_short` and `missing`.

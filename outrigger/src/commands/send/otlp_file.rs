@@ -2,7 +2,8 @@
 //!
 //! Always true: a request is sent with the bytes that it has in the file. It is parsed only to find its signal and to count its records.
 
-use super::read::{Batcher, Request, decoded};
+use super::batch::{Batcher, Request};
+use super::unpack::unpack_text;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -38,8 +39,8 @@ pub(super) fn has_requests(path: &Path) -> bool {
         return false;
     }
     let mut start = Vec::new();
-    let opened = File::open(path).and_then(decoded);
-    if opened.and_then(|(text, _)| text.take(START_BYTES).read_to_end(&mut start)).is_err() {
+    let opened = File::open(path).and_then(unpack_text);
+    if opened.and_then(|text| text.content.take(START_BYTES).read_to_end(&mut start)).is_err() {
         return false;
     }
     start.retain(|byte| !byte.is_ascii_whitespace());
@@ -51,7 +52,7 @@ pub(super) fn has_requests(path: &Path) -> bool {
 /// # Errors
 /// When the file cannot be read, or has anything but requests. Those before the error are sent.
 pub(super) fn read(path: &Path, out: &mut Batcher) -> io::Result<()> {
-    let (text, _) = decoded(out.progress.wrap_read(File::open(path)?))?;
+    let text = unpack_text(out.progress.wrap_read(File::open(path)?))?.content;
     let requests = serde_json::Deserializer::from_reader(BufReader::new(text)).into_iter::<Box<RawValue>>();
     for (index, written) in requests.enumerate() {
         if out.is_stopped() {

@@ -6,13 +6,32 @@ use std::path::{Path, PathBuf};
 pub(super) fn is_rotated(live: &Path, other: &Path) -> bool {
     let name = live.file_name().unwrap_or_default().to_string_lossy();
     let other_name = other.file_name().unwrap_or_default().to_string_lossy();
-    let other_name = other_name.strip_suffix(".gz").unwrap_or(&other_name);
+    let other_name = without_compression(&other_name);
     let within = name.rsplit_once('.').and_then(|(stem, ending)| other_name.strip_prefix(stem)?.strip_suffix(ending));
     // A mark before the extension must begin with a dot or have the eight digits of a date, since `worker-2.log` may be
     // the live file of another worker.
     live.parent() == other.parent()
-        && (other_name.strip_prefix(&*name).is_some_and(|mark| count_suffix_digits(mark) > 0)
+        && (other_name.strip_prefix(&*name).is_some_and(|mark| count_suffix_digits(mark) > 0 || mark == ".old")
             || within.is_some_and(|mark| count_suffix_digits(mark) >= if mark.starts_with('.') { 1 } else { 8 }))
+}
+
+/// The paths of which `other` could be a rotated file.
+pub(super) fn live_paths(other: &Path) -> Vec<PathBuf> {
+    let name = other.file_name().unwrap_or_default().to_string_lossy();
+    let name = without_compression(&name);
+    let ending = name.rfind('.').map_or("", |at| &name[at..]);
+    let stems = name.match_indices(['.', '-', '_']).map(|(at, _)| &name[..at]);
+    let names = stems.flat_map(|stem| [stem.to_owned(), format!("{stem}{ending}")]);
+    names.map(|name| other.with_file_name(name)).filter(|live| is_rotated(live, other)).collect()
+}
+
+/// Whether a file is named like a compressed one.
+pub(super) fn is_compressed(path: &Path) -> bool {
+    path.extension().is_some_and(|ending| ["gz", "zst", "tgz", "xz", "bz2", "zip"].iter().any(|known| ending == *known))
+}
+
+fn without_compression(name: &str) -> &str {
+    name.strip_suffix(".gz").or_else(|| name.strip_suffix(".zst")).unwrap_or(name)
 }
 
 /// Counts the digits of a suffix such as `.1` or `-2026-12-24`; any other text gives zero.
@@ -27,8 +46,10 @@ pub(super) fn rotated_files(live: &Path) -> Vec<PathBuf> {
     // A link, as in /var/log/containers, stays in place while its target is rotated.
     let live = live.canonicalize().unwrap_or_else(|_| live.to_owned());
     let entries = live.parent().and_then(|folder| folder.read_dir().ok()).into_iter().flatten().flatten();
-    let mut paths: Vec<_> =
-        entries.map(|entry| entry.path()).filter(|path| is_rotated(&live, path) && !is_compressed_copy(path)).collect();
+    let stem = live.file_stem().unwrap_or_default().as_encoded_bytes();
+    let similar =
+        entries.filter(|entry| entry.file_name().as_encoded_bytes().starts_with(stem)).map(|entry| entry.path());
+    let mut paths: Vec<_> = similar.filter(|path| is_rotated(&live, path) && !is_compressed_copy(path)).collect();
     // Of two with the same time, `.2` is older than `.1`.
     paths.sort_by_cached_key(|path| {
         (path.metadata().and_then(|file| file.modified()).ok(), std::cmp::Reverse(path.clone()))
@@ -36,11 +57,11 @@ pub(super) fn rotated_files(live: &Path) -> Vec<PathBuf> {
     paths
 }
 
-/// Whether this is a `.gz` file whose original still exists.
+/// Whether this is a compressed file whose original still exists.
 ///
 /// While both forms exist, the archive may be incomplete, so the plain file is the one to read.
 fn is_compressed_copy(path: &Path) -> bool {
-    path.extension().is_some_and(|ending| ending == "gz") && path.with_extension("").exists()
+    is_compressed(path) && path.with_extension("").exists()
 }
 
 #[cfg(test)]

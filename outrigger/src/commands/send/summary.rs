@@ -40,7 +40,7 @@ impl Summary {
             self.warn("journalctl has omitted long messages; run it with --all");
         }
         if counts.undecodable > 0 && self.counts.undecodable == 0 {
-            self.warn("some bytes are not UTF-8, and are replaced; to keep them, use `iconv -f ENCODING FILE | outrigger send -`");
+            self.warn("some bytes are not UTF-8, and are replaced; to keep them, name the encoding, such as --encoding euc-kr");
         }
         self.counts.add(counts);
         self.requests += u64::from(is_of_file);

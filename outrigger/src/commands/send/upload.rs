@@ -1,7 +1,7 @@
 //! Sends a batch over OTLP until the collector has acknowledged it.
 
+use super::batch::Request;
 use super::otlp_file::Signal;
-use super::read::Request;
 use crate::client::endpoint::Endpoint;
 use crate::client::otlp::{NO_OTLP_HERE, pause_after};
 use crate::failure::Failure;
