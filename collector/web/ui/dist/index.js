@@ -1,1 +1,1 @@
-import{Dt as e,Ht as t,Wn as n,Wt as r,_t as i,pn as a,wr as o,wt as s,xr as c}from"./shared.js";document.querySelector(`link[rel=icon]`)?.setAttribute(`href`,c(`/ui/mark.svg`)),s(),n(),r(),e(),t(),o(a(i,{}),document.body);
+import{Dt as e,Gn as t,Ht as n,Sr as r,Tr as i,Wt as a,_t as o,mn as s,wt as c}from"./shared.js";document.querySelector(`link[rel=icon]`)?.setAttribute(`href`,r(`/ui/mark.svg`)),c(),t(),a(),e(),n(),i(s(o,{}),document.body);

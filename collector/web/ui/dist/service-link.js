@@ -1,1 +1,1 @@
-import{L as e,Z as t,o as n,pn as r}from"./shared.js";function i({service:i,colour:a=n(i)}){return r(`a`,{class:a,href:e(i),title:t(i),children:t(i)})}export{i as t};
+import{L as e,Z as t,mn as n,o as r}from"./shared.js";function i({service:i,colour:a=r(i)}){return n(`a`,{class:a,href:e(i),title:t(i),children:t(i)})}export{i as t};

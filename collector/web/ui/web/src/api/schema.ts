@@ -702,6 +702,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/ingest/preview": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * What draft ingestion rules would make of stored records
+         * @description Tries the rules on an even sample of the records that `q` and any of their queries select. Changes nothing.
+         */
+        post: operations["preview_ingestion_rules"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/ingest/refused": {
         parameters: {
             query?: never;
@@ -714,6 +734,23 @@ export interface paths {
          * @description At most 50 entries per tenant, kept in memory. A request that is refused before its tenant is known, for example for a missing token, is listed under the tenant `default`.
          */
         get: operations["list_refused_requests"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/ingest/usage": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The services and patterns that take the most space */
+        get: operations["get_storage_usage"];
         put?: never;
         post?: never;
         delete?: never;
@@ -2807,7 +2844,7 @@ export interface components {
             dropped: {
                 [key: string]: number;
             };
-            /** @description Records that were dropped since the process started, by rule of `collector.mask.drop`. */
+            /** @description Records that were dropped since the process started, by ingestion rule. */
             dropped_by_rule: {
                 [key: string]: number;
             };
@@ -2840,6 +2877,11 @@ export interface components {
              * @description Duplicate requests, which were stored only once.
              */
             retries: number;
+            /**
+             * @description What each ingestion rule did since the process started.
+             * @default []
+             */
+            rules: components["schemas"]["RuleEffect"][];
             /** @description `logs`, `spans` or `metrics`. */
             signal: string;
             /** Format: uint64 */
@@ -2925,6 +2967,11 @@ export interface components {
             cut_short: components["schemas"]["CutShortReason"];
             /** @description The collectors whose data may be missing. Absent when there are none. */
             missing?: components["schemas"]["MissingCollector"][];
+            /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
         };
         AlertReceiver: {
             /**
@@ -3159,6 +3206,11 @@ export interface components {
             /** @description The collectors whose data may be missing. Absent when there are none. */
             missing?: components["schemas"]["MissingCollector"][];
             /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
+            /**
              * Format: uint64
              * @description Records that were examined.
              */
@@ -3187,6 +3239,11 @@ export interface components {
             /** @description The collectors whose data may be missing. Absent when there are none. */
             missing?: components["schemas"]["MissingCollector"][];
             record: components["schemas"]["AnyRecord"] | null;
+            /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
             /** Format: double */
             took_ms: number;
         };
@@ -3232,6 +3289,11 @@ export interface components {
              * @description The time of the oldest match.
              */
             oldest: string | null;
+            /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
             /** Format: double */
             took_ms: number;
         };
@@ -3407,6 +3469,11 @@ export interface components {
             /** @description The collectors whose data may be missing. Absent when there are none. */
             missing?: components["schemas"]["MissingCollector"][];
             range: components["schemas"]["Range"];
+            /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
             /**
              * Format: uint64
              * @description Records that were examined.
@@ -3604,6 +3671,12 @@ export interface components {
             others: components["schemas"]["FaultFigures"];
             value: string;
         };
+        /** @description A field as text; null where the record lacks it. */
+        FieldChange: {
+            after: string | null;
+            before: string | null;
+            name: string;
+        };
         FieldCondition: {
             /** @description How many of `compared` meet the condition. */
             counts: components["schemas"]["SideCounts"];
@@ -3670,6 +3743,11 @@ export interface components {
             /** @description The collectors whose data may be missing. Absent when there are none. */
             missing?: components["schemas"]["MissingCollector"][];
             /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
+            /**
              * Format: uint64
              * @description Records that were examined.
              */
@@ -3693,6 +3771,11 @@ export interface components {
              * @description Records in the sample.
              */
             records: number;
+            /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
             /**
              * Format: uint64
              * @description Records that were examined.
@@ -3721,6 +3804,11 @@ export interface components {
             range: components["schemas"]["Range"];
             /** @description Each `service.version` that appeared in the range after another version of its service. */
             releases: components["schemas"]["Release"][];
+            /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
             /**
              * Format: uint64
              * @description Records that were examined.
@@ -3803,6 +3891,11 @@ export interface components {
              * @enum {string|null}
              */
             reason: "not_seen" | "no_version" | "no_canary" | "too_little_traffic" | "silent" | "unclear" | "too_early" | "cut_short" | null;
+            /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
             /**
              * Format: uint64
              * @description Records that were examined.
@@ -3931,6 +4024,11 @@ export interface components {
             /** @description The collectors whose data may be missing. Absent when there are none. */
             missing?: components["schemas"]["MissingCollector"][];
             /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
+            /**
              * Format: uint64
              * @description Records that were examined.
              */
@@ -4051,6 +4149,8 @@ export interface components {
             retention: {
                 [key: string]: components["schemas"]["Retention"][];
             };
+            /** @description Why the file of ingestion rules cannot be loaded, while its earlier rules stay in effect. Requires the admin scope. */
+            rules_error?: string;
             spans: components["schemas"]["SignalStorage"];
             /** @description Requires the admin scope. */
             wal?: components["schemas"]["WalState"];
@@ -4232,6 +4332,11 @@ export interface components {
             /** @description The collectors whose data may be missing. Absent when there are none. */
             missing?: components["schemas"]["MissingCollector"][];
             relation: components["schemas"]["Relation"];
+            /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
             steps: components["schemas"]["JourneyStep"][];
             /**
              * Format: date-time
@@ -4520,6 +4625,11 @@ export interface components {
             operations: components["schemas"]["OperationFigures"][];
             range: components["schemas"]["Range"];
             /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
+            /**
              * Format: uint64
              * @description Records that were examined.
              */
@@ -4607,6 +4717,11 @@ export interface components {
             missing?: components["schemas"]["MissingCollector"][];
             patterns: components["schemas"]["Pattern"][];
             /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
+            /**
              * Format: uint64
              * @description Records that were examined.
              */
@@ -4674,6 +4789,11 @@ export interface components {
             nothing?: components["schemas"]["Nothing"];
             records: components["schemas"]["AnyRecord"][];
             /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
+            /**
              * Format: uint64
              * @description Records that were examined.
              */
@@ -4739,6 +4859,11 @@ export interface components {
             nothing?: components["schemas"]["Nothing"];
             /** @description One value for each column. */
             rows: components["schemas"]["AnyCell"][][];
+            /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
             /**
              * Format: uint64
              * @description Records that were examined.
@@ -5001,6 +5126,39 @@ export interface components {
             /** @constant */
             type: "alerting";
         });
+        /** @description What one rule did, or would do. */
+        RuleEffect: {
+            /**
+             * Format: uint64
+             * @description Those of them that it dropped, or did not keep in its sample.
+             */
+            dropped: number;
+            /**
+             * Format: uint64
+             * @description Those of them that it left unchanged, because a step failed.
+             */
+            failed: number;
+            /**
+             * Format: uint64
+             * @description Records that its query selected.
+             */
+            matched: number;
+            /** @description The rule's name. */
+            name: string;
+            /** @description Why a step failed most recently. */
+            problem: string | null;
+            /** @description `logs` or `spans`. */
+            signal: string;
+        };
+        /** @description One record before and after the rules. */
+        RuleExample: {
+            /** @description The rule that drops it, if one does. */
+            dropped_by: string | null;
+            /** @description Its time, level, service and body, and each other field that changes. */
+            fields: components["schemas"]["FieldChange"][];
+            /** @description The rules that fail on it, each as its name, a colon and the reason. */
+            problems: string[];
+        };
         RuleGroup: {
             /**
              * Format: double
@@ -5060,6 +5218,31 @@ export interface components {
             /** Format: double */
             took_ms: number;
         };
+        /** @description What draft rules would make of stored records. */
+        RulesPreview: {
+            cut_short: components["schemas"]["CutShortReason"];
+            /** @description Some records of the sample. Different outcomes take turns. */
+            examples: components["schemas"]["RuleExample"][];
+            /**
+             * Format: uint64
+             * @description Stored records in the range that a rule's query selects.
+             */
+            matched: number;
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
+            /** @description What each rule did to that sample. */
+            rules: components["schemas"]["RuleEffect"][];
+            /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
+            /**
+             * Format: uint64
+             * @description The even sample of them that the rules were tried on.
+             */
+            tried: number;
+        };
         SavedRuleFile: {
             /** @description The receivers that would get the alert of a rule with this name and service. */
             receivers: string[];
@@ -5086,6 +5269,11 @@ export interface components {
             next: string | null;
             nothing?: components["schemas"]["Nothing"];
             records: components["schemas"]["AnyRecord"][];
+            /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
             /**
              * Format: uint64
              * @description Records that were examined.
@@ -5215,6 +5403,11 @@ export interface components {
             nodes: components["schemas"]["GraphNode"][];
             range: components["schemas"]["Range"];
             /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
+            /**
              * Format: uint64
              * @description Records that were examined.
              */
@@ -5235,6 +5428,11 @@ export interface components {
             };
             range: components["schemas"]["Range"];
             /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
+            /**
              * Format: uint64
              * @description Records that were examined.
              */
@@ -5252,6 +5450,11 @@ export interface components {
             /** @description The collectors whose data may be missing. Absent when there are none. */
             missing?: components["schemas"]["MissingCollector"][];
             range: components["schemas"]["Range"];
+            /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
             /**
              * Format: uint64
              * @description Records that were examined.
@@ -5392,6 +5595,11 @@ export interface components {
              */
             observations: number;
             range: components["schemas"]["Range"];
+            /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
             /**
              * Format: uint64
              * @description Records that were examined.
@@ -5636,6 +5844,11 @@ export interface components {
             /** @description The collectors whose data may be missing. Absent when there are none. */
             missing?: components["schemas"]["MissingCollector"][];
             /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
+            /**
              * Format: uint64
              * @description Records that were examined.
              */
@@ -5759,6 +5972,11 @@ export interface components {
             missing?: components["schemas"]["MissingCollector"][];
             range: components["schemas"]["Range"];
             /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
+            /**
              * Format: uint64
              * @description Records that were examined.
              */
@@ -5791,6 +6009,26 @@ export interface components {
             /** @description The traces that have this step. */
             traces: components["schemas"]["SideCounts"];
             work: string;
+        };
+        /** @description What takes the most space in a time range. All figures are estimates from an even sample. */
+        StorageUsage: {
+            /**
+             * Format: uint64
+             * @description The stored bytes of all logs and spans in the range.
+             */
+            bytes: number;
+            cut_short: components["schemas"]["CutShortReason"];
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
+            /** @description The patterns of log messages and the names of spans, by service, largest first. */
+            patterns: components["schemas"]["UsageRow"][];
+            /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
+            /** @description The logs and the spans of each service, largest first. */
+            services: components["schemas"]["UsageRow"][];
         };
         TargetList: {
             activeTargets: components["schemas"]["ActiveTarget"][];
@@ -5888,6 +6126,11 @@ export interface components {
             logs: components["schemas"]["Record"][];
             /** @description The collectors whose data may be missing. Absent when there are none. */
             missing?: components["schemas"]["MissingCollector"][];
+            /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
             /** @description With `compact=true`: the resources and scopes of the spans. */
             sources?: components["schemas"]["Source"][];
             spans: components["schemas"]["Span"][];
@@ -5968,6 +6211,11 @@ export interface components {
             /** @description The collectors whose data may be missing. Absent when there are none. */
             missing?: components["schemas"]["MissingCollector"][];
             /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
+            /**
              * Format: uint64
              * @description Records that were examined.
              */
@@ -5980,6 +6228,25 @@ export interface components {
             name: string;
             /** @description Existing fields with similar names. */
             near: string[];
+        };
+        /** @description A group of records. */
+        UsageRow: {
+            /**
+             * Format: uint64
+             * @description Compressed, with their share of the indexes.
+             */
+            bytes: number;
+            /** @description The pattern of their messages, or the name of the spans; null for all records of the service. */
+            pattern: string | null;
+            /** @description The search that finds them. */
+            query: string;
+            /** Format: uint64 */
+            records: number;
+            /** @description A file of ingestion rules that keeps a tenth of them. */
+            rule: string;
+            service: string;
+            /** @description `logs` or `spans`. */
+            signal: string;
         };
         ValueCount: {
             /** Format: uint64 */
@@ -7519,6 +7786,71 @@ export interface operations {
             503: components["responses"]["Error"];
         };
     };
+    preview_ingestion_rules: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /**
+                     * @description The end of the range, exclusive; open by default.
+                     * @default null
+                     */
+                    end?: (string | number) | null;
+                    /**
+                     * @description Adds `explain` to the response: what was skipped and why, and what was read.
+                     * @default null
+                     */
+                    explain?: boolean | null;
+                    /**
+                     * Format: uint
+                     * @description Maximum number of examples.
+                     * @default null
+                     */
+                    limit?: number | null;
+                    /**
+                     * @description The query, in the search language, up to 16 KiB. Empty matches every record.
+                     * @default
+                     */
+                    q?: string;
+                    /** @description The text of a file of ingestion rules. */
+                    rules: string;
+                    /**
+                     * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                     *     the last hour.
+                     */
+                    since?: string | null;
+                    /**
+                     * @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns.
+                     * @default null
+                     */
+                    start?: (string | number) | null;
+                    /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                    tz?: string | null;
+                };
+            };
+        };
+        responses: {
+            /** @description Counts for each rule, and examples before and after. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RulesPreview"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
     list_refused_requests: {
         parameters: {
             query?: never;
@@ -7539,6 +7871,49 @@ export interface operations {
             };
             401: components["responses"]["Error"];
             403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    get_storage_usage: {
+        parameters: {
+            query?: {
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string | number;
+                /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
+                explain?: boolean;
+                /** @description Maximum number of services, and of patterns. */
+                limit?: number;
+                /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                q?: string;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string | number;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Estimates for the logs and spans in the range, each with a rule that would keep less. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["StorageUsage"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
             503: components["responses"]["Error"];
         };
     };

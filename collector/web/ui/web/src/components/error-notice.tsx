@@ -1,6 +1,8 @@
 // Notices for a failed request and for an incomplete result. Each says what to do.
 import type { ApiError } from '../api/client';
 import { missing } from '../api/missing';
+import { carried } from '../frame/range';
+import { href } from '../frame/router';
 import { texts } from '../frame/texts';
 import { dateTime } from '../frame/time';
 import { translated } from '../lib/error-messages';
@@ -20,6 +22,9 @@ const text = texts({
       limit: 'Some names are missing: the name index is full.',
     } as Record<string, string>,
     cutOther: 'Partial results: ',
+    sampled:
+      'Sampled: ingestion rules kept only a share of these records. Some are missing, and counts are of the kept ones.',
+    rules: 'Show rules',
     lacks: (name: string, since: string | null) =>
       `Data from collector ${name}${since === null ? '' : ` since ${since}`} may be missing.`,
   },
@@ -37,6 +42,8 @@ const text = texts({
       limit: '인덱스 한도를 넘어 일부 이름이 누락되었습니다.',
     } as Record<string, string>,
     cutOther: '일부 결과만 표시합니다: ',
+    sampled: '수집 규칙으로 샘플링된 데이터입니다. 일부 레코드가 빠져 있으며, 건수는 보관된 레코드 기준입니다.',
+    rules: '규칙 보기',
     lacks: (name: string, since: string | null) =>
       `컬렉터 ${name}의 ${since === null ? '' : `${since} 이후 `}데이터가 누락되었을 수 있습니다.`,
   },
@@ -49,6 +56,15 @@ export function ErrorNotice({ error, again }: { error: ApiError; again: () => vo
       <button class="act" type="button" onClick={again}>
         {text().again}
       </button>
+    </p>
+  );
+}
+
+/** For a result whose response has `sampled`. */
+export function SampledNotice() {
+  return (
+    <p class="cut sampled">
+      {text().sampled} <a href={href('/ingest', carried())}>{text().rules}</a>
     </p>
   );
 }

@@ -11,7 +11,7 @@ import type { Signal } from '../lib/compare-link';
 import { table, type Query } from '../lib/counts';
 import { saveCsv } from '../lib/csv';
 import { bodyText } from './message';
-import { PartialNotice, ErrorNotice } from './error-notice';
+import { PartialNotice, ErrorNotice, SampledNotice } from './error-notice';
 import { amountOf, curvesOf, groupingOf, orderOf, recordsOf, sortedBy, type Curves } from '../lib/statistics';
 import './table.css';
 
@@ -82,6 +82,7 @@ export function Table({ source, query, of, list }: Piped) {
   return (
     <section class={isLate ? 'late' : undefined}>
       {'approximate' in response && response.approximate && <p class="cut">{text().approximate}</p>}
+      {response.sampled && <SampledNotice />}
       {'rows' in response ? (
         <Rows
           q={value.q}

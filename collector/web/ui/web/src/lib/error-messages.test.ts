@@ -27,6 +27,15 @@ test('the note about an unreachable collector follows the message', () => {
   setLanguage('en');
 });
 
+test('an error in the query of an ingestion rule is translated with its position and its suggestion', () => {
+  setLanguage('ko');
+  expect(translated('at character 7: empty quotes')).toBe('7번째 문자: 따옴표 안이 비어 있습니다');
+  expect(translated('at character 1: unclosed quote; did you mean `"a"`?')).toBe(
+    '1번째 문자: 따옴표가 닫히지 않았습니다. 수정 제안: "a"',
+  );
+  setLanguage('en');
+});
+
 test('an untranslated message is shown unchanged', () => {
   setLanguage('ko');
   expect(translated('the moon is in the way')).toBe('the moon is in the way');

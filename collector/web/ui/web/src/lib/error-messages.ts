@@ -167,6 +167,8 @@ const KOREAN: [english: string, korean: string][] = [
     'a regular expression must be at most {} bytes long; quote it to search for the text',
     '정규식은 {}바이트 이하여야 합니다. 문자 그대로 찾으려면 따옴표로 묶으세요',
   ],
+  ['invalid regular expression: {}', '정규식이 잘못되었습니다({})'],
+  ['a regular expression must be at most {} bytes long', '정규식은 {}바이트 이하여야 합니다'],
   ['a query can have at most {} regular expressions', '정규식은 검색식 하나에 {}개까지 쓸 수 있습니다'],
   ['a query can have at most {} words and comparisons', '검색식 하나의 단어와 비교는 {}개까지 쓸 수 있습니다'],
   ['a query must be at most {} bytes long, got {}', '검색식은 {}바이트 이하여야 합니다(현재 {}바이트)'],
@@ -217,6 +219,111 @@ const KOREAN: [english: string, korean: string][] = [
   ['expected a regular expression between slashes, as in {}', '정규식은 슬래시 사이에 씁니다. 예: {}'],
   ['the regular expression needs a named group, as in {}', '이 정규식에는 이름 있는 그룹이 없습니다. 예: {}'],
   ['a list in a pipe can have at most {} items', '파이프의 목록에는 항목을 {}개까지 쓸 수 있습니다'],
+  // A file of ingestion rules
+  [
+    'invalid YAML: {}; put a query or a pattern in single quotes',
+    'YAML 문법 오류입니다({}). 검색식이나 패턴은 작은따옴표로 묶으세요',
+  ],
+  [
+    'expected one YAML document with a list under `rules`; write `rules: []` for none',
+    'rules 아래에 목록이 있는 YAML 문서 하나가 필요합니다. 규칙이 없으면 rules: []로 쓰세요',
+  ],
+  [
+    'unknown key {}; allowed: {}; a format with a comma needs quotes',
+    '알 수 없는 키입니다: {}. 사용 가능: {}. 쉼표가 든 형식은 따옴표로 묶으세요',
+  ],
+  ['unknown key {}; allowed: {}', '알 수 없는 키입니다: {}. 사용 가능: {}'],
+  ['the key {} appears twice', '{} 키가 중복되었습니다'],
+  ['`{}` is missing', '{} 항목이 필요합니다'],
+  [
+    'expected a string; quote it if it begins with { or [',
+    '문자열이 필요합니다. { 또는 [로 시작하는 값은 따옴표로 묶으세요',
+  ],
+  ['expected a list', '목록이 필요합니다'],
+  ['expected a mapping of keys to values', '키와 값의 매핑이 필요합니다'],
+  ['this alias refers to an undefined or incomplete anchor', '이 별칭이 가리키는 앵커가 없거나 완전하지 않습니다'],
+  ['the file is larger than {} bytes', '파일은 {}바이트 이하여야 합니다'],
+  ['a file may have at most {} rules', '규칙은 파일 하나에 {}개까지 쓸 수 있습니다'],
+  ['a file may parse with at most {} regular expressions', 'parse의 정규식은 파일 하나에 {}개까지 쓸 수 있습니다'],
+  [
+    'not enough time or memory for the regular expressions; try fewer rules at once',
+    '정규식을 처리할 시간이나 메모리가 부족합니다. 규칙을 나누어 테스트하세요',
+  ],
+  [
+    'a name has letters, digits, - and _, and at most {} bytes',
+    '이름은 {}바이트 이하이며 문자, 숫자, -, _만 쓸 수 있습니다',
+  ],
+  ['the name {} is used twice', '{} 이름이 중복되었습니다'],
+  ['expected logs, traces or [logs, traces]', 'logs, traces, [logs, traces] 중 하나여야 합니다'],
+  [
+    'relative times are not supported here, because they would be evaluated only at start-up',
+    '상대 시간은 시작할 때 한 번만 계산되므로 여기서는 쓸 수 없습니다',
+  ],
+  ['the query would drop every record', '이 검색식은 모든 레코드를 폐기합니다'],
+  [
+    'a rule needs 1 to {} steps, counting each field that is set or removed',
+    '규칙에는 단계가 1~{}개 있어야 합니다. 설정하거나 제거하는 필드도 각각 한 단계로 셉니다',
+  ],
+  ['no step can follow drop', 'drop 뒤에는 다른 단계를 둘 수 없습니다'],
+  ['a rule for traces can change only attributes and the service', '트레이스 규칙은 속성과 서비스만 바꿀 수 있습니다'],
+  [
+    'expected drop, or a step with a value, such as `parse: json`',
+    'drop 또는 parse: json처럼 값이 있는 단계가 필요합니다',
+  ],
+  ['begin each step with a dash of its own', '단계마다 대시(-)로 시작하세요'],
+  [
+    "write `- drop`, and select the records in the rule's query",
+    '- drop으로 쓰고, 폐기할 레코드는 규칙의 query로 선택하세요',
+  ],
+  [
+    'a step has one parse; add a further step in place of a pipe',
+    'parse는 한 단계에 하나만 쓸 수 있습니다. 파이프 대신 단계를 추가하세요',
+  ],
+  [
+    'expected UTC, an offset such as +09:00, or a name such as Asia/Seoul',
+    '시간대는 UTC, +09:00 같은 오프셋, Asia/Seoul 같은 이름으로 쓰세요',
+  ],
+  [
+    '`{}` is not supported in a time format; put literal text in single quotes, as in {}',
+    '시간 형식에서 {} 기호는 지원하지 않습니다. 고정된 문자는 {}처럼 작은따옴표로 묶으세요',
+  ],
+  [
+    'the format has no {}; write it like {} (MM is the month, and mm the minute)',
+    '형식에 {} 항목이 없습니다. {}처럼 쓰세요(MM은 월, mm은 분)',
+  ],
+  ['expected a level: {} or {}', '레벨은 {}, {} 중 하나여야 합니다'],
+  ['expected the name of a field', '필드 이름이 필요합니다'],
+  [
+    'a rule cannot change a part of the line; name an attribute',
+    '규칙으로 본문의 일부를 바꿀 수는 없습니다. 속성 이름을 쓰세요',
+  ],
+  [
+    'remove takes attributes; to hide a part of the line, use collector.mask',
+    'remove는 속성에만 쓸 수 있습니다. 본문의 일부를 가리려면 collector.mask를 사용하세요',
+  ],
+  ['expected keep or sample', 'keep 또는 sample이어야 합니다'],
+  [
+    'expected a share from {} to 100%, such as 10%; to keep nothing, use drop',
+    '비율은 10%처럼 {}에서 100% 사이로 쓰세요. 모두 폐기하려면 drop을 사용하세요',
+  ],
+  // A step of an ingestion rule that fails on a record
+  ['the record has no field {}', '레코드에 {} 필드가 없습니다'],
+  ['the pattern does not match {}', '패턴이 {} 필드와 일치하지 않습니다'],
+  ['{} is not a JSON object', '{} 필드가 JSON 객체가 아닙니다'],
+  ['{} is not a number', '{} 필드가 숫자가 아닙니다'],
+  ['{} is not logfmt', '{} 필드가 logfmt 형식이 아닙니다'],
+  ['the time does not have the format {}', '시간이 {} 형식과 맞지 않습니다'],
+  ['the time has an unknown format; name it with `format`', '시간 형식을 알 수 없습니다. format으로 지정하세요'],
+  ['the time is in the future; check `zone` and `format`', '시간이 미래입니다. zone과 format을 확인하세요'],
+  ['the time is older than the retention period; check `format`', '보존 기간이 지난 시간입니다. format을 확인하세요'],
+  ['the level is unknown; add it to `map`', '알 수 없는 레벨입니다. map에 추가하세요'],
+  ['the id is not 16 or 32 hexadecimal digits', 'ID가 16자리 또는 32자리 16진수가 아닙니다'],
+  ['the record would be too large, or have too many attributes', '레코드가 너무 커지거나 속성이 너무 많아집니다'],
+  [
+    'the record has too many secrets to follow them into its new fields',
+    '레코드에 민감 정보가 너무 많아 새 필드에서 마스킹할 수 없습니다',
+  ],
+  ['time or memory has run out', '처리 시간이나 메모리가 부족합니다'],
   // Other common errors
   [
     'trace {} not found: it may not have been sampled, may have expired, or may not have arrived yet',
@@ -301,5 +408,11 @@ export function translated(message: string): string {
     const names = [...whose.matchAll(/data from collector (\S+)/g)].map(([, name]) => name).join(', ');
     return `${translated(before)}. 컬렉터 ${names}의 데이터가 빠져 있을 수 있습니다`;
   }
+  // An error in the query of an ingestion rule begins with its position in that query.
+  const [, character, reason] = /^at character (\d+): (.*)$/s.exec(message) ?? [];
+  if (language.value === 'ko' && reason) return `${character}번째 문자: ${translated(reason)}`;
+  // Such an error may also end with a suggestion.
+  const [, error, suggestion] = /^(.*); did you mean `(.*)`\?$/s.exec(message) ?? [];
+  if (language.value === 'ko' && error) return `${translated(error)}. 수정 제안: ${suggestion}`;
   return (language.value === 'ko' && korean(message)) || message;
 }

@@ -28,6 +28,8 @@ export interface Ledger extends Stored {
   /** The write-ahead log of all signals; only for an admin. */
   wal?: { used_bytes: number; limit_bytes: number };
   replay: { is_replaying: boolean };
+  /** Why the file of ingestion rules cannot be loaded; only for an admin. */
+  rules_error?: string;
 }
 
 export async function ledger(signal?: AbortSignal): Promise<Ledger> {

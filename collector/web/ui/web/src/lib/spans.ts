@@ -52,6 +52,8 @@ export interface Traces {
   scanned: number;
   took_ms: number;
   cut_short: string | null;
+  /** Ingestion rules have kept only a share of the spans. */
+  sampled?: boolean;
 }
 
 export interface Trace {

@@ -1,5 +1,6 @@
 // Who sends what, where all of it is, what was turned away and how to mend that, and how long the room lasts.
-import { useEffect } from 'preact/hooks';
+// It also shows what takes the most space, and what ingestion rules do or would do.
+import { useEffect, useRef } from 'preact/hooks';
 import { get } from '../../api/client';
 import { isCut } from '../../api/missing';
 import { bytes, count, short } from '../../frame/figures';
@@ -20,7 +21,10 @@ import { colourOf } from '../../lib/services';
 import { tableOfSpans } from '../../lib/spans';
 import { TimePicker } from '../../components/time-picker';
 import { CollectorTable } from './collectors';
+import { DraftEditor, useDraft } from './draft';
+import { ActiveRules, ReloadError } from './rule-effects';
 import { Targets } from './targets';
+import { Usage, useUsage } from './usage';
 import './ingest.css';
 
 const LOOK_MS = 5000;
@@ -51,9 +55,8 @@ const text = texts({
     refusedWhy: 'the senders still have the data',
     rejections: 'Rejected and dropped records',
     records: (number: string) => plural(number, 'record'),
-    rules: 'Masked and dropped by rules',
+    masks: 'Masked values',
     masked: (number: string) => `${plural(number, 'value')} masked`,
-    droppedByRule: (number: string) => `${plural(number, 'record')} dropped`,
     room: 'Storage',
     disk: 'On disk',
     parts: (size: string, records: string) => `${size}, ${plural(records, 'record')}`,
@@ -95,9 +98,8 @@ const text = texts({
     refusedWhy: '데이터는 클라이언트에 남아 있음',
     rejections: '거부 및 폐기된 레코드',
     records: (number: string) => `레코드 ${number}건`,
-    rules: '규칙에 따른 마스킹과 폐기',
+    masks: '마스킹된 값',
     masked: (number: string) => `값 ${number}개 마스킹`,
-    droppedByRule: (number: string) => `레코드 ${number}건 폐기`,
     room: '스토리지',
     disk: '디스크',
     parts: (size: string, records: string) => `${size}, ${records}건`,
@@ -146,6 +148,7 @@ export default function Ingest() {
       </div>
       {error && <ErrorNotice error={error} again={again} />}
       {value.replay.is_replaying && <PartialNotice reason="replaying" />}
+      {value.rules_error && <ReloadError message={value.rules_error} />}
       <Accounts accounts={value.accounts} />
       <Protocols accounts={value.accounts} />
       {value.shared.collectors.length > 0 && <CollectorTable collectors={value.shared.collectors} />}
@@ -165,11 +168,13 @@ export default function Ingest() {
       )}
       <Targets targets={value.targets} />
       <Advice />
-      <Rules accounts={value.accounts} />
+      <ActiveRules accounts={value.accounts} />
+      <Masks accounts={value.accounts} />
       <Storage
         wal={value.wal}
         signals={[['logs', value], ...(value.spans ? [['spans', value.spans] as [string, Stored]] : [])]}
       />
+      <UsageAndDraft />
       <Senders />
     </>
   );
@@ -267,19 +272,40 @@ function Advice() {
   );
 }
 
-function Rules({ accounts }: { accounts: Account[] }) {
-  const rows = accounts.flatMap((account) => [
-    ...Object.entries(account.masked).map(([rule, values]) => ({ account, rule, did: text().masked(count(values)) })),
-    ...Object.entries(account.dropped_by_rule).map(([rule, records]) => ({
-      account,
-      rule,
-      did: text().droppedByRule(count(records)),
-    })),
-  ]);
+/** The ranking offers rules to the editor below it. */
+function UsageAndDraft() {
+  const usage = useUsage();
+  const draft = useDraft();
+  const section = useRef<HTMLElement>(null);
+  // A link with a draft leads to its result once the layout is settled, unless the reader has scrolled in the meantime.
+  const isLinked = useRef(draft.tried !== '');
+  const isSettled = !usage.isLoading && !draft.preview.isLoading;
+  useEffect(() => {
+    if (!isSettled) return;
+    if (isLinked.current && scrollY === 0) section.current?.scrollIntoView();
+    isLinked.current = false;
+  }, [isSettled]);
+  const tryRule = (rule: string) => {
+    draft.run(rule);
+    section.current?.focus({ preventScroll: true });
+    section.current?.scrollIntoView();
+  };
+  return (
+    <>
+      <Usage usage={usage} tryRule={tryRule} />
+      <DraftEditor draft={draft} section={section} />
+    </>
+  );
+}
+
+function Masks({ accounts }: { accounts: Account[] }) {
+  const rows = accounts.flatMap((account) =>
+    Object.entries(account.masked).map(([rule, values]) => ({ account, rule, did: text().masked(count(values)) })),
+  );
   if (rows.length === 0) return null;
   return (
     <section class="reasons">
-      <h2>{text().rules}</h2>
+      <h2>{text().masks}</h2>
       <ul>
         {rows.map(({ account, rule, did }, place) => (
           <li key={place}>

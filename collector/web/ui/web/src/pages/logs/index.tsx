@@ -25,7 +25,7 @@ import {
 import { FindingBanner, type FindingSummary } from '../../components/finding-banner';
 import { NoResults } from '../../components/no-results';
 import { named, pipes, servicesIn } from '../../lib/query-syntax';
-import { PartialNotice, ErrorNotice } from '../../components/error-notice';
+import { PartialNotice, ErrorNotice, SampledNotice } from '../../components/error-notice';
 import { countIn } from '../../lib/scale';
 import { CompareLink, Selection, usePicked } from '../../components/selection';
 import { Table } from '../../components/table';
@@ -283,6 +283,7 @@ function Result({ query, records, matched, hasSelection }: Shown) {
       </div>
       {choosesColumns && <Columns source="logs" chosen={columns} query={query} />}
       {records.error && !isInvalid && <ErrorNotice error={records.error} again={records.again} />}
+      {response?.sampled && <SampledNotice />}
       {following.isLacking && <PartialNotice reason="missing" />}
       {following.waiting > 0 && (
         <button

@@ -19,7 +19,7 @@ import { countPicked, durationsOverTime, Heatmap } from '../../components/heatma
 import { bodyText } from '../../components/message';
 import { NoResults } from '../../components/no-results';
 import { and, named, pipes, servicesIn } from '../../lib/query-syntax';
-import { PartialNotice, ErrorNotice } from '../../components/error-notice';
+import { PartialNotice, ErrorNotice, SampledNotice } from '../../components/error-notice';
 import { countIn } from '../../lib/scale';
 import { CompareLink, Selection, usePicked } from '../../components/selection';
 import { colourOf } from '../../lib/services';
@@ -218,6 +218,7 @@ export default function TracesPage() {
             </div>
             {choosesColumns && <Columns source="spans" chosen={columns} query={counted} />}
             {found.error && !isInvalid && <ErrorNotice error={found.error} again={found.again} />}
+            {found.value?.sampled && <SampledNotice />}
             <List traces={traces} columns={columns} isLate={found.isLate} />
             {isEmpty && (why.value !== undefined || why.error) && <NoResults why={why.value} q={wanted} of="spans" />}
             {found.value?.cut_short && <PartialNotice reason={found.value.cut_short} onward={found.again} />}
