@@ -76,6 +76,8 @@ enum Benchmark {
     },
     /// This build beside VictoriaLogs, DuckDB and an older build
     Versus(bench::versus::VersusSettings),
+    /// Ingestion with ten ingestion rules, beside ingestion without any
+    Rules(bench::versus::rules::RulesSettings),
     /// The write-ahead log beside plain writes to the disk
     Wal,
 }
@@ -103,6 +105,7 @@ fn main() -> ExitCode {
             bench::store_cost::run(if signal == "spans" { Signal::Spans } else { Signal::Logs }, records)
         }
         Benchmark::Versus(settings) => bench::versus::run(&settings),
+        Benchmark::Rules(settings) => bench::versus::rules::run(&settings),
         Benchmark::Wal => bench::wal_ratio::run(),
     };
     match result {

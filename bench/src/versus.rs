@@ -15,6 +15,7 @@ mod queries;
 mod request_lines;
 mod requests;
 mod result_table;
+pub mod rules;
 mod settings;
 mod side;
 mod table;

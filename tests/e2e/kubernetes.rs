@@ -53,13 +53,20 @@ fn render(arguments: &[&str]) -> Result<Vec<Value>, String> {
 
 /// Fails unless the program accepts a container's configuration.
 fn check_configuration(name: &str, text: &str) {
+    check_with_rules(name, text, "");
+}
+
+/// Like [`check_configuration`], with the text of the ingestion rules that the configuration may name.
+fn check_with_rules(name: &str, text: &str, rules: &str) {
     let dir = tempfile::tempdir().unwrap();
     let made = Command::new(binary_path()).args(["token", "new", "fleet"]).output().unwrap();
     fs::write(dir.path().join("tokens.yaml"), &made.stderr).unwrap();
     fs::write(dir.path().join("token"), &made.stdout).unwrap();
     let here = dir.path().display().to_string();
     let path = dir.path().join("outrigger.yaml");
-    fs::write(&path, text.replace("/run/secrets", &here).replace("/var/lib/outrigger", &here)).unwrap();
+    let local = text.replace("/run/secrets", &here).replace("/var/lib/outrigger", &here);
+    fs::write(&path, local.replace("/etc/outrigger/ingestion-rules", &format!("{here}/ingestion-rules"))).unwrap();
+    fs::write(dir.path().join("ingestion-rules.yaml"), rules).unwrap();
     let mut check = Command::new(binary_path());
     check.env("QUEUE_BACKEND_URL", "amqp://rabbitmq").env("POD_IP", "192.0.2.7");
     check.env("CLICKHOUSE_URL", "http://clickhouse:8123").env("CLICKHOUSE_USER", "outrigger");
@@ -95,10 +102,15 @@ mod suite_kubernetes {
         check_schemas([full.clone(), least.clone()].concat());
         let configurations = |objects: &[Value]| one(objects, &["ConfigMap"], "outrigger-config")["data"].clone();
         for files in [configurations(&full), configurations(&least)] {
-            for (name, text) in files.as_object().unwrap() {
-                check_configuration(name, text.as_str().unwrap());
+            let mut files = files.as_object().unwrap().clone();
+            let rules = files.remove("ingestion-rules.yaml").unwrap_or_default();
+            for (name, text) in &files {
+                check_with_rules(name, text.as_str().unwrap(), rules.as_str().unwrap_or(""));
             }
         }
+        let with_rules = yaml(configurations(&full)["collector.yaml"].as_str().unwrap());
+        assert_eq!(with_rules["collector"]["ingestion_rules"], "/etc/outrigger/ingestion-rules.yaml");
+        assert!(one(&full, &["ConfigMap"], "check-collector")["data"]["ingestion-rules.yaml"].is_string());
 
         let kinds: Vec<&Value> = least.iter().map(|object| &object["kind"]).collect();
         assert_eq!(kinds, ["ConfigMap", "Service", "StatefulSet", "ConfigMap", "Job"]);

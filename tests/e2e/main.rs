@@ -28,6 +28,7 @@ mod forward;
 mod gate;
 mod histograms;
 mod incident;
+mod ingestion_rules;
 mod kill;
 mod kubernetes;
 mod log_api;
@@ -70,6 +71,11 @@ mod suite_faults {
 #[path = "."]
 mod suite_limits {
     mod neighbours;
+}
+
+#[path = "."]
+mod suite_log_files {
+    mod log_files;
 }
 
 #[path = "."]

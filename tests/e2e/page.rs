@@ -124,6 +124,18 @@ mod suite_browser {
     }
 
     #[test]
+    fn an_operator_tries_and_activates_an_offered_ingestion_rule() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("rules.yaml");
+        std::fs::write(&file, "rules: []\n").unwrap();
+        let collector_yaml = "  ingestion_rules: rules.yaml\n".to_owned();
+        let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) };
+        let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+        run_browser(&process, "ingestion-rules", &[("OUTRIGGER_RULES_FILE", file.to_str().unwrap())]);
+        stopped_cleanly(process);
+    }
+
+    #[test]
     fn nothing_that_is_stored_does_anything_on_a_page() {
         check("hostile");
     }

@@ -1,5 +1,7 @@
 //! `outrigger send`: files, pipes, and following through rotations and restarts.
 
+mod host;
+
 use crate::endings::{balanced, stopped_cleanly};
 use crate::ways_in::{TRACE, doctor, found, now, start};
 use flate2::Compression;
@@ -84,7 +86,7 @@ fn files_keep_their_times_and_old_lines_are_reported() {
     found(&process, "service=edge level=error body.status>=500", 1);
 
     fs::write(dir.path().join("latin.log"), b"caf\xe9\n").unwrap();
-    assert!(Sender::start(&process, dir.path(), "latin.log").end(dir.path()).1.contains("iconv"));
+    assert!(Sender::start(&process, dir.path(), "latin.log").end(dir.path()).1.contains("--encoding"));
 
     let whole = gzip("whole line\n".repeat(100_000).as_bytes());
     fs::write(dir.path().join("cut.gz"), &whole[..whole.len() / 2]).unwrap();

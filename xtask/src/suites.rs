@@ -396,6 +396,32 @@ pub(crate) const SUITES: &[Suite] = &[
         ..USUAL
     },
     Suite {
+        name: "log-files",
+        summary: "`outrigger send` on the log files of real databases, web servers, and loggers of Java, Python and Go",
+        budget: seconds(30),
+        installation: seconds(90),
+        load: Load::OneCore,
+        subjects: &["log-parser", "codecs", "outrigger"],
+        needs: &[
+            LINUX,
+            APT,
+            MICROMAMBA,
+            PYTHON,
+            JAVA,
+            MAVEN,
+            POSTGRESQL,
+            MARIADB,
+            MARIADB_CLIENT,
+            REDIS,
+            NGINX,
+            APACHE,
+            GUNICORN,
+            LOG_WRITERS,
+        ],
+        steps: &[at_once(2, E2E)],
+        ..USUAL
+    },
+    Suite {
         name: "kubernetes",
         summary: "the manifests and the chart, against their schemas and a real API server",
         budget: seconds(60),

@@ -21,7 +21,7 @@ const FIELD_RECORDS_DEFAULT: u64 = 1_000_000;
 const AS_LOGFMT: &[(&str, &str)] = &[("| json", "| logfmt"), ("body:int:", "body:str:"), ("body:double:", "body:str:")];
 
 const PROTOBUF: &str = "application/x-protobuf";
-const OTLP: Route<'_> = ("/v1/logs", PROTOBUF);
+pub(super) const OTLP: Route<'_> = ("/v1/logs", PROTOBUF);
 const JSON_LINES: Route<'_> = ("/insert/jsonline?_stream_fields=service&_time_field=time&_msg_field=msg", PROTOBUF);
 
 const LINES_BY_POD: Route<'_> =

@@ -85,6 +85,14 @@ impl Line {
         format!(r#"{{{head},{http},"took_ms":{took_ms:.1},"bytes":{bytes:.0},{client}}}"#)
     }
 
+    /// A format that only a rule can read.
+    pub(super) fn columns(&self) -> String {
+        let Line { time, level, message, id, method, route, status, took_ms, bytes, user, plan, ip, .. } = self;
+        format!(
+            "{time}|{level}|{id:016x}|{method} {route}|{status}|{took_ms:.1}|{message} for u{user:06} ({plan}) at {ip}, {bytes:.0} bytes"
+        )
+    }
+
     pub(super) fn logfmt(&self) -> String {
         let Line { time, level, message, id, method, route, status, took_ms, bytes, user, plan, ip, .. } = self;
         format!(

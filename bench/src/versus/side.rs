@@ -23,6 +23,8 @@ const SPARE_DAYS: u32 = 6;
 /// A binary to measure.
 pub(super) enum Program {
     Outrigger(PathBuf),
+    /// With this file of ingestion rules.
+    WithRules(PathBuf, PathBuf),
     VictoriaLogs(PathBuf),
 }
 
@@ -45,11 +47,14 @@ impl Side {
         let retention = format!("{}d", days + SPARE_DAYS);
         fs::create_dir(dir).map_err(|error| io::Error::other(format!("cannot create {}: {error}", dir.display())))?;
         match program {
-            Program::Outrigger(binary) => {
+            Program::Outrigger(binary) | Program::WithRules(binary, _) => {
                 let binary = Some(binary.clone());
                 // The last records reach a part after 30 seconds instead of ten minutes, and slow queries finish.
-                let collector_yaml =
+                let mut collector_yaml =
                     format!("  logs: {{ head_age: 30s, retention: {retention} }}\n  query: {{ timeout: 2m }}\n");
+                if let Program::WithRules(_, rules) = program {
+                    collector_yaml.push_str(&format!("  ingestion_rules: {rules:?}\n"));
+                }
                 let plan = ProcessPlan { binary, collector_yaml, ..ProcessPlan::in_dir(dir) };
                 let process = OutriggerProcess::start_accepting(&plan, TIMEOUT).map_err(io::Error::other)?;
                 Ok(Side { name, process: Process::Outrigger(process), store: plan.data_dir.join(Signal::Logs.name()) })
@@ -116,6 +121,20 @@ impl Side {
             Process::Outrigger(process) => sync_count(process, Signal::Logs),
             Process::VictoriaLogs(_) => Ok(0),
         }
+    }
+
+    /// Fails unless an ingestion rule has worked on exactly so many records.
+    pub(super) fn check_rule(&self, rule: &str, records: u64) -> io::Result<()> {
+        let Process::Outrigger(process) = &self.process else { return Ok(()) };
+        for (outcome, expected) in [("matched", records), ("failed", 0)] {
+            let series =
+                format!(r#"outrigger_rule_{outcome}_records_total{{tenant="default",signal="logs",rule="{rule}"}}"#);
+            let found = read_metric(process, &series)?;
+            if found != expected {
+                return Err(io::Error::other(format!("{series} is {found}, not {expected}")));
+            }
+        }
+        Ok(())
     }
 
     /// Opens a connection for queries.

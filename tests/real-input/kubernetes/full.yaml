@@ -5,6 +5,14 @@ clickhouse: { enabled: true, collectors: 5, existingSecret: our-clickhouse }
 collector:
   resources: { limits: { memory: 16Gi } }
   storage: { size: 1Ti, className: fast }
+  ingestionRules:
+    - { name: probes, signal: traces, query: "user_agent.original:kube-probe*", steps: [drop] }
+    - name: batch
+      query: service=batch
+      steps:
+        - parse: 'regex /^(?<time>\S+ \S+) (?<level>\d) (?<message>.*)/'
+        - level: { map: { 1: error, 3: info } }
+        - keep: 10%
   config: { collector: { mask: { presets: [tokens, passwords] } } }
   env: [{ name: AWS_REGION, value: ap-northeast-2 }]
   podAnnotations: { sidecar.istio.io/inject: "false" }

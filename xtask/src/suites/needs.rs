@@ -41,6 +41,10 @@ pub(super) const NODE_EXPORTER: Need = Unpacked("prometheus-node-exporter", "com
 pub(super) const POSTGRESQL: Need =
     Unpacked("postgresql", "test -d /usr/lib/postgresql || test -d \"$UNPACKED/usr/lib/postgresql\"");
 pub(super) const NGINX: Need = Unpacked("nginx", "nginx -v");
+pub(super) const APACHE: Need = Unpacked("apache2-bin", "apache2 -v");
+pub(super) const GUNICORN: Need = Unpacked("gunicorn", "command -v gunicorn3");
+pub(super) const MARIADB: Need = Unpacked("mariadb-server-core", "mariadbd --version");
+pub(super) const MARIADB_CLIENT: Need = Unpacked("mariadb-client-core", "mariadb --version");
 pub(super) const HAPROXY: Need = Unpacked("haproxy", "haproxy -v");
 pub(super) const ALERTMANAGER: Need = Unpacked("prometheus-alertmanager", "command -v prometheus-alertmanager");
 pub(super) const FAKETIME: Need =
@@ -73,6 +77,8 @@ pub(super) const NATIVE_CLIENTS: Need = Script(
 );
 pub(super) const SHIPPERS: Need =
     Script("tests/real-input/shippers/prepare.sh", "rsyslog, syslog-ng, and clients of Loki, Elasticsearch and Zipkin");
+pub(super) const LOG_WRITERS: Need =
+    Script("tests/real-input/log-files/prepare.sh", "Tomcat, Spring Boot, Logback, Log4j and zap");
 pub(super) const LIBRARY: Need = Script("tests/real-input/incidents/prepare.sh", "Django, Celery and Express");
 pub(super) const SPRING: Need = Script("tests/real-input/spring/prepare.sh", "Spring Boot, the Java agent, and Go");
 pub(super) const MCP_CLIENTS: Need = Script("tests/real-input/mcp/prepare.sh", "the official MCP clients");
