@@ -15,6 +15,16 @@ groups:
         expr: increase(outrigger_forwarded_requests_total{outcome=~"skipped|expired"}[15m]) > 0
         labels: { severity: page }
         annotations: { summary: "requests for {{ $labels.destination }} were dropped: {{ $labels.outcome }}" }
+      - alert: OutriggerIngestionRulesInvalid
+        expr: outrigger_ingestion_rules_load_failures == 1
+        for: 5m
+        labels: { severity: ticket }
+        annotations: { summary: "{{ $labels.instance }} still uses its old ingestion rules; run `outrigger ingestion rules`" }
+      - alert: OutriggerIngestionRuleFails
+        expr: rate(outrigger_rule_failed_records_total[15m]) / rate(outrigger_rule_matched_records_total[15m]) > 0.5
+        for: 15m
+        labels: { severity: ticket }
+        annotations: { summary: "ingestion rule {{ $labels.rule }} cannot parse most of its records; run `outrigger ingestion rules`" }
       - alert: OutriggerAlertsUndelivered
         expr: outrigger_kept_alerts + outrigger_waiting_alerts > 0
         for: 10m

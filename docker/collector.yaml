@@ -9,6 +9,7 @@ collector:
   http: { listen: "0.0.0.0:7070" }
   # The labels that dashboards made for OpenTelemetry filter by.
   metrics: { resource_labels: [service.name, service.namespace, deployment.environment.name] }
+  ingestion_rules: /etc/outrigger/ingestion-rules.yaml
   # To scrape exporters, put a prometheus.yml into this folder.
   # scrape: { files: [/etc/outrigger/prometheus.yml] }
   # To receive syslog, also publish this port in docker-compose.yml.

@@ -23,6 +23,10 @@ collector:
     limits: { memory: 4Gi }
   # Kubernetes refuses to change these later. `className` chooses a storage class other than the default.
   storage: { size: 100Gi }
+  # Rules that parse, change, sample or drop logs and spans; see docs/ingestion-rules.md. Pods reload them without a restart.
+  # This one drops the spans of probes. SDKs write user_agent.original, and Envoy writes user_agent.
+  #   - { name: probes, signal: traces, query: 'user_agent.original:kube-probe* OR user_agent:kube-probe*', steps: [drop] }
+  ingestionRules: []
   config: {}
 
 # Several collectors that store in your ClickHouse. Their volumes hold only the write-ahead log, so 20Gi are enough.

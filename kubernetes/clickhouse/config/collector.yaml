@@ -25,5 +25,3 @@ collector:
   # Removes secrets before anything is written; see docs/operations/masking.md.
   # mask:
   #   presets: [tokens, passwords, card_numbers, korean_resident_numbers]
-  #   # SDKs write user_agent.original, and Envoy writes user_agent.
-  #   drop: [{ name: probes, signal: traces, query: 'user_agent.original:kube-probe* OR user_agent:kube-probe*' }]

@@ -10,6 +10,9 @@ collector:
   {{- if .Values.clickhouse.enabled }}
   clickhouse: { url: "${env:CLICKHOUSE_URL}", user: "${env:CLICKHOUSE_USER}", password_file: /run/clickhouse/password }
   {{- end }}
+  {{- if .Values.collector.ingestionRules }}
+  ingestion_rules: /etc/outrigger/ingestion-rules.yaml
+  {{- end }}
   {{- if or .Values.cache.enabled .Values.queue.enabled }}
   # What the pages Caches and Queues show.
   bridges:
@@ -32,5 +35,3 @@ collector:
   # Removes secrets before anything is written; see docs/operations/masking.md.
   # mask:
   #   presets: [tokens, passwords, card_numbers, korean_resident_numbers]
-  #   # SDKs write user_agent.original, and Envoy writes user_agent.
-  #   drop: [{ name: probes, signal: traces, query: 'user_agent.original:kube-probe* OR user_agent:kube-probe*' }]

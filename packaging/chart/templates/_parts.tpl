@@ -30,6 +30,16 @@
 {{- if not (dig "config" "queue" "backend" "spool" false .Values.queue) }}{{ include "outrigger.hasBroker" . }}{{ end }}
 {{- end }}
 
+{{/* The files of a service, as entries of a ConfigMap. Only the configuration is in the checksum, since the rules are reloaded. */}}
+{{- define "outrigger.files" -}}
+{{ .name }}.yaml: |
+  {{- include "outrigger.config" . | nindent 2 }}
+{{- with .own.ingestionRules }}
+ingestion-rules.yaml: |
+  {{- dict "rules" . | toYaml | nindent 2 }}
+{{- end }}
+{{- end }}
+
 {{/* The configuration file. It keeps its comments unless something is merged into it. */}}
 {{- define "outrigger.config" -}}
 {{- $text := tpl (.root.Files.Get (printf "config/%s.yaml" .name)) .root }}

@@ -13,8 +13,7 @@ metadata:
     helm.sh/hook-weight: "-1"
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 data:
-  {{ $name }}.yaml: |
-    {{- include "outrigger.config" $service | nindent 4 }}
+  {{- include "outrigger.files" $service | nindent 2 }}
 ---
 # The new image checks the new configuration. If that fails, the upgrade stops before any pod is replaced.
 apiVersion: batch/v1

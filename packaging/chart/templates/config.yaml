@@ -6,7 +6,6 @@ metadata:
 data:
   {{- range $name, $own := dict "collector" .Values.collector "cache-proxy" .Values.cache "queue-bridge" .Values.queue }}
   {{- if or $own.enabled (eq $name "collector") }}
-  {{ $name }}.yaml: |
-    {{- include "outrigger.config" (dict "root" $ "name" $name "own" $own) | nindent 4 }}
+  {{- include "outrigger.files" (dict "root" $ "name" $name "own" $own) | nindent 2 }}
   {{- end }}
   {{- end }}
