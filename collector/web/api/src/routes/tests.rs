@@ -36,8 +36,9 @@ fn every_query_that_needs_a_credential_may_be_answered_with_401() {
             assert_eq!(responses.contains_key("401"), !is_open, "{method} {path}");
             assert_eq!(responses.contains_key("403"), !is_open, "{method} {path}");
             // A query text may be too long wherever there is one.
-            let has_query =
-                ["/logs/", "/spans/", "/traces/search", "/v1/services"].iter().any(|part| path.contains(part));
+            let has_query = ["/logs/", "/spans/", "/traces/search", "/v1/services", "/ingest/usage"]
+                .iter()
+                .any(|part| path.contains(part));
             let has_body = has_query
                 || (method == "post"
                     && ["/api/v1/views", "/api/v1/metrics/delete", "/api/v1/rules/check"].contains(&path.as_str()));
