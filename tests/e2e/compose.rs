@@ -145,6 +145,8 @@ mod suite_compose {
             let config = service_config(service).replace("/run/secrets/token", "/run/secrets/fleet.token");
             let config = config.replace("/run/secrets", &secrets.display().to_string());
             let config = config.replace("/var/lib/outrigger", &dir.path().display().to_string());
+            let rules = repository().join("docker/ingestion-rules.yaml");
+            let config = config.replace("/etc/outrigger/ingestion-rules.yaml", &rules.display().to_string());
             let path = dir.path().join("outrigger.yaml");
             fs::write(&path, config).unwrap();
             let checked = Command::new(binary_path()).args(["check", "--config"]).arg(&path).output().unwrap();
