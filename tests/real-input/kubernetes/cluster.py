@@ -196,7 +196,7 @@ def run_job(cluster, job, outrigger):
     (folder / "tokens.yaml").write_text("tokens: []")
     (folder / "token").write_text("test")
     for file, text in objects["ConfigMap", namespace, config_map]["data"].items():
-        (folder / file).write_text(text.replace("/run/secrets", str(folder)))
+        (folder / file).write_text(text.replace("/run/secrets", str(folder)).replace("/etc/outrigger", str(folder)))
     environment = {key: value.replace("/etc/outrigger", str(folder)) for key, value in variables(container).items()}
     for variable in container["env"]:
         source = variable.get("valueFrom", {})
