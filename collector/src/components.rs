@@ -201,7 +201,7 @@ pub fn sql_views(
 }
 
 /// Verifies the files of silences, saved rules and incidents. Gives the name of each, and its number of entries or its damage.
-pub fn check_alerting_files(disk: &dyn Disk, data_dir: &Path) -> [(&'static str, Result<usize, ReadError>); 3] {
+pub fn check_alerting_files(disk: &dyn Disk, data_dir: &Path) -> Vec<(&'static str, Result<usize, ReadError>)> {
     RuleRegistry::check(disk, data_dir)
 }
 

@@ -114,6 +114,7 @@ pub(super) const CRATES: &[Placement] = &[
     with_io("api-types", Web),
     with_io("api-core", Web),
     with_io("grafana-apis", Web),
+    with_io("alerting-api", Web),
     with_io("incident", Web),
     with_io("mcp", Web),
     with_io("api", Web),
@@ -152,7 +153,7 @@ const ABSENCES: &[Absence] = &[
     (APIS, &["wal", "receivers"], "the APIs read stores; the write-ahead log belongs to `pipeline`"),
     (LANGUAGES, STORES, "languages know no store: both know `model::Filter`"),
 ];
-const APIS: &[&str] = &["api-types", "api-core", "grafana-apis", "incident", "mcp", "api", "ui"];
+const APIS: &[&str] = &["api-types", "api-core", "grafana-apis", "alerting-api", "incident", "mcp", "api", "ui"];
 const STORES: &[&str] = &["engine", "record-store", "metric-store", "live-series", "clickhouse-store"];
 const LANGUAGES: &[&str] = &["search-lang", "promql", "logql"];
 

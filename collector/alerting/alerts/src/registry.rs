@@ -99,8 +99,8 @@ impl RuleRegistry {
     }
 
     /// The silences, the saved rules and the incidents, for sharing them with other collectors.
-    pub fn entries(&self) -> [Arc<dyn TenantEntries>; 3] {
-        [self.silences.file.clone(), self.saved.0.clone(), self.incidents.0.clone()]
+    pub fn entries(&self) -> Vec<Arc<dyn TenantEntries>> {
+        vec![self.silences.file.clone(), self.saved.0.clone(), self.incidents.0.clone()]
     }
 
     /// Says which collector evaluates a kind of rules. One that evaluates neither copies no silences to Alertmanagers.
@@ -129,11 +129,11 @@ impl RuleRegistry {
     }
 
     /// Verifies those files without changing them. Gives the name of each, and its number of entries or its damage.
-    pub fn check(disk: &dyn Disk, dir: &Path) -> [(&'static str, Result<usize, ReadError>); 3] {
+    pub fn check(disk: &dyn Disk, dir: &Path) -> Vec<(&'static str, Result<usize, ReadError>)> {
         fn open_on_disk<T: Entry>(disk: &dyn Disk, dir: &Path) -> (&'static str, Result<usize, ReadError>) {
             (T::FILE, tenant_file::read::<T>(disk, dir).map(|all| all.values().map(|entries| entries.len()).sum()))
         }
-        [
+        vec![
             open_on_disk::<Silence>(disk, dir),
             open_on_disk::<crate::saved_rules::SavedRule>(disk, dir),
             open_on_disk::<StoredIncident>(disk, dir),

@@ -33,7 +33,8 @@ pub const WAL_DIR: &str = "wal";
 pub const PUBLISHED_FILE: &str = "published";
 const TENANTS_FILE: &str = "tenants";
 /// What people have saved through the API, which owns these files.
-const API_FILES: [&str; 4] = ["views", "silences", "saved-rules", "incidents"];
+const API_FILES: [&str; 8] =
+    ["views", "dashboards", "silences", "saved-rules", "slos", "incidents", "incident-history", "exception-states"];
 /// The name of a backup in progress.
 const UNFINISHED: &str = "unfinished";
 

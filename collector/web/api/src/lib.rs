@@ -5,7 +5,6 @@
 //!
 //! Start at [`Api`]; `routes` lists every family of routes.
 
-mod alerting;
 mod backup;
 mod bridges;
 mod collectors;

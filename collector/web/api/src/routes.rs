@@ -8,7 +8,7 @@ use crate::collectors::{self, KnownCollectors};
 use crate::names::{self, NameIndexes};
 use crate::saved_views::store::ViewStore;
 use crate::{
-    alerting, backup, bridges, environments, exceptions, federation, findings, gate, incidents, infrastructure,
+    backup, bridges, environments, exceptions, federation, findings, gate, incidents, infrastructure,
     ingestion, journey, records, saved_views, services, statements, traces,
 };
 use alerts::{AlertReceivers, RuleRegistry};
@@ -166,8 +166,7 @@ fn query_tables(document: fn() -> Value) -> [Routes; 2] {
     statements::declare(&mut of_spans);
     infrastructure::declare(&mut general);
     gate::declare(&mut general);
-    alerting::backtest::declare(&mut general);
-    alerting::overview::declare_curves(&mut general);
+    alerting_api::declare_queries(&mut general);
     ingestion::ledger::declare(&mut general);
     ingestion::refused::declare(&mut general);
     ingestion::advice::declare(&mut general);
@@ -181,10 +180,7 @@ fn query_tables(document: fn() -> Value) -> [Routes; 2] {
 /// Declares the routes that have state of their own.
 fn stateful_table() -> Routes<ApiState> {
     let mut routes = Routes::new(Scope::Query);
-    alerting::overview::declare(&mut routes);
-    alerting::receivers::declare(&mut routes);
-    alerting::silences::declare(&mut routes);
-    alerting::saved_rules::declare(&mut routes);
+    alerting_api::declare(&mut routes);
     names::declare(&mut routes);
     findings::declare(&mut routes);
     incidents::declare(&mut routes);

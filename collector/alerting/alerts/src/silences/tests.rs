@@ -184,7 +184,7 @@ fn a_damaged_file_silences_nothing_and_is_left_as_it_is() {
     let disk = disk();
     let path = Path::new("/data/silences");
     open(&disk, clock()).add(&tenant("default"), silence_for_job("cart")).unwrap();
-    let [(file, entries), ..] = crate::registry::RuleRegistry::check(&disk, Path::new(DIR));
+    let (file, entries) = crate::registry::RuleRegistry::check(&disk, Path::new(DIR)).remove(0);
     assert_eq!((file, entries.map_err(|error| error.to_string())), ("silences", Ok(1)));
     disk.flip(path, 40, 1);
     let damaged = disk.bytes(path);

@@ -2,7 +2,7 @@
 //!
 //! Always true: the counts are those of all alerts that match, however few are listed.
 
-use crate::alerting::silences::shown;
+use crate::silences::shown;
 use crate::limits::{ALERTS_LISTED, ALERTS_LISTED_MAX, SEARCH_CURVES_MAX};
 use alerts::{
     AlertReceivers, Delivery, EvaluatedBy, Matcher, ReceiverHealth, RuleRegistry, SAVED_RULES_FILE, SavedRule, Silence,
