@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { suggested } from '../../components/create-alert';
-import { nextMorning, runbookOf } from './calls';
+import { runbookOf } from './calls';
 import { alternatives, limitOf } from './limit';
 
 const found = (query: string, signal = 'metrics') => {
@@ -87,12 +87,4 @@ test('a runbook is a web page', () => {
     'http://[',
   ])
     expect(runbookOf({ runbook_url: address })).toBeNull();
-});
-
-test('a silence until the morning ends at the next 09:00 of the zone', () => {
-  const of = (time: string) => new Date(nextMorning(Date.parse(time), 'Asia/Seoul')).toISOString();
-  expect([of('2026-12-18T03:00:00+09:00'), of('2026-12-18T09:00:00+09:00')]).toEqual([
-    '2026-12-18T00:00:00.000Z',
-    '2026-12-19T00:00:00.000Z',
-  ]);
 });

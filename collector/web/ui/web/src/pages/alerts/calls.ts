@@ -1,7 +1,6 @@
 // The API calls of the Alerts page. Rules are evaluated over all environments, so their charts are too.
 import { getJson, get, post, UNLIMITED, type Schemas } from '../../api/client';
 import { rangeParams, type Range } from '../../frame/range';
-import { parse, written } from '../../frame/time';
 import { alertChanges } from '../../components/alerts';
 import type { Labels, Line } from '../../lib/lines';
 import { width, widthMs } from '../../lib/scale';
@@ -150,19 +149,4 @@ export async function past(
 /** The runbook's address, if a click on it can only open a web page. */
 export function runbookOf({ runbook_url: address }: Labels): string | null {
   return address && /^https?:\/\/[^\s{}]+$/i.test(address) && URL.canParse(address) ? address : null;
-}
-
-/** The next 09:00 in a zone. */
-export function nextMorning(now: number, zone: string): number {
-  const on = (time: number) => parse(`${written(time, zone).slice(0, 10)} 09:00`, zone) ?? now;
-  return on(now) > now ? on(now) : on(on(now) + 864e5);
-}
-
-export function matchersText({ matchers }: Silence): string {
-  return matchers
-    .map(
-      ({ name, value, isRegex, isEqual }) =>
-        `${name}${isRegex ? (isEqual === false ? '!~' : '=~') : isEqual === false ? '!=' : '='}${JSON.stringify(value)}`,
-    )
-    .join(', ');
 }

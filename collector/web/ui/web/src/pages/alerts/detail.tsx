@@ -16,7 +16,7 @@ import { ErrorNotice } from '../../components/error-notice';
 import { toFault, toService } from '../../components/finding-text';
 import { runbookOf, type Alert, type Alerting, type Curves, type Rule } from './calls';
 import { isBeyond, limitOf, writerOf } from './limit';
-import { SilenceForm, useChange, when } from './silence';
+import { SilenceAlert, useChange, when } from './silence';
 import { text } from './texts';
 import { Would } from './would';
 
@@ -75,7 +75,7 @@ export function Detail({
         ) : (
           !curves.error && !rule.error && <div class="unplotted" />
         )}
-        {!alert?.silence && (alert || !rule.error) && <SilenceForm alert={alert} rule={rule} all={all} />}
+        {!alert?.silence && (alert || !rule.error) && <SilenceAlert alert={alert} rule={rule} all={all} />}
         {!rule.error && <Would rule={rule} alert={alert} />}
       </div>
       <div class="about">

@@ -14,7 +14,8 @@ import { CopyText } from '../../components/copy-text';
 import { translated } from '../../lib/error-messages';
 import { ErrorNotice } from '../../components/error-notice';
 import { TimePicker } from '../../components/time-picker';
-import { matchersText, type Alert, type Alerting, type Rule } from './calls';
+import { matchersText } from '../../lib/silences';
+import { type Alert, type Alerting, type Rule } from './calls';
 import { Row } from './row';
 import { when, Why } from './silence';
 import { text } from './texts';
@@ -269,7 +270,7 @@ function Silences({ all }: { all: Alerting }) {
     <ul class="aside">
       {all.silences.map((silence) => (
         <li key={silence.id}>
-          <code>{matchersText(silence)}</code> {text().until(when(silence.until))} ·{' '}
+          <code>{matchersText(silence.matchers)}</code> {text().until(when(silence.until))} ·{' '}
           {text().matched(count(silence.alerts))}
           <Why silence={silence} all={all} />
         </li>

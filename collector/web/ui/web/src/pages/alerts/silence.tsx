@@ -2,10 +2,10 @@
 import { useState } from 'preact/hooks';
 import type { ApiError } from '../../api/client';
 import { count } from '../../frame/figures';
-import { keep, kept } from '../../frame/kept';
-import { dateTime, zone } from '../../frame/time';
+import { dateTime } from '../../frame/time';
+import { SilenceForm } from '../../components/silence-form';
 import { translated } from '../../lib/error-messages';
-import { alter, nextMorning, type Alert, type Alerting, type Rule, type Silence } from './calls';
+import { alter, type Alert, type Alerting, type Rule, type Silence } from './calls';
 import { text } from './texts';
 
 /** A time to the minute, with its day unless that is today. */
@@ -29,68 +29,19 @@ export function useChange() {
   };
 }
 
-export function SilenceForm({ alert, rule, all }: { alert: Alert | undefined; rule: Rule; all: Alerting }) {
-  const [hours, setHours] = useState<number | null>(4);
-  const [reason, setReason] = useState('');
-  const [by, setBy] = useState(kept('author'));
+export function SilenceAlert({ alert, rule, all }: { alert: Alert | undefined; rule: Rule; all: Alerting }) {
   const [isWhole, setWhole] = useState(false);
-  const { isBusy, run, failure } = useChange();
-  if (!all.may_change) return <p class="hush">{text().mayNot}</p>;
-  const submit = (event: Event) => {
-    event.preventDefault();
-    if (!all.caller) keep('author', by);
-    const labels = alert && !isWhole ? alert.labels : { alertname: rule.name };
-    const end = hours ? { for: `${hours}h` } : { until: new Date(nextMorning(Date.now(), zone())).toISOString() };
-    run('silences/add', {
-      matchers: Object.entries(labels).map(([name, value]) => ({ name, value })),
-      ...end,
-      reason,
-      by,
-    });
-  };
+  // The rules of all SLOs have the same names.
+  const ofRule = rule.labels.slo ? { alertname: rule.name, slo: rule.labels.slo } : { alertname: rule.name };
   return (
-    <form class="hush" onSubmit={submit}>
-      <span>
-        {text().silenceFor}{' '}
-        {[1, 4, 24, null].map((one) => (
-          <button key={one} type="button" aria-pressed={hours === one} onClick={() => setHours(one)}>
-            {one ? text().hours(one) : text().until('09:00')}
-          </button>
-        ))}
-      </span>
-      <span>
-        {text().because}{' '}
-        <input
-          required
-          maxLength={500}
-          aria-label={text().reason}
-          placeholder={text().reasonHint}
-          value={reason}
-          onInput={(event) => setReason(event.currentTarget.value)}
-        />
-      </span>
-      {!all.caller && (
-        <input
-          class="author"
-          required
-          maxLength={100}
-          aria-label={text().name}
-          placeholder={text().name}
-          value={by}
-          onInput={(event) => setBy(event.currentTarget.value)}
-        />
-      )}
+    <SilenceForm labels={alert && !isWhole ? alert.labels : ofRule} caller={all.caller} mayChange={all.may_change}>
       {alert && rule.alerts > 1 && (
         <label>
           <input type="checkbox" checked={isWhole} onChange={() => setWhole(!isWhole)} />{' '}
           {text().wholeRule(count(rule.alerts))}
         </label>
       )}
-      <button type="submit" disabled={isBusy}>
-        {text().createSilence}
-      </button>
-      {failure}
-    </form>
+    </SilenceForm>
   );
 }
 
