@@ -186,6 +186,17 @@ mod suite_properties {
         assert_eq!(json!([infrastructure["host_count"], infrastructure["pod_count"]]), json!([5, 14]));
         let events = api(&process, "/api/v1/logs/search?q=service=thumbs%20k8s.event.reason=BackOff");
         assert_eq!(events["records"].as_array().unwrap().len(), 8, "{events:#}");
+        let runtime = api(&process, "/api/v1/services/runtime?service=thumbs");
+        let leaking = &runtime["instances"][0];
+        let limits = [&leaking["heap"]["limit"], &leaking["memory"]["limit"]].map(Value::as_f64);
+        assert_eq!(limits, [Some(448.0 * 1_048_576.0), Some(512.0 * 1_048_576.0)], "{leaking:#}");
+        assert_eq!(leaking["restarts"][3]["reason"], "OOMKilled", "{leaking:#}");
+        let listed = run(&format!("outrigger services stock --runtime --url http://{}", process.web));
+        assert_eq!(
+            listed.lines().filter(|line| line.starts_with("stock-") && line.contains("/10 ")).count(),
+            2,
+            "{listed}"
+        );
         let shared: Vec<&Value> = poison["shared"].as_array().unwrap().iter().map(|entry| &entry["value"]).collect();
         assert!(shared.contains(&&json!("88421")) && shared.contains(&&json!("hanul")), "{poison:#}");
         let compared = run(&format!("outrigger compare traces --slowest --url http://{}", process.web));

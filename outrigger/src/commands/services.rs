@@ -1,5 +1,7 @@
 //! `outrigger services`: shows the requests, errors and latency of services, of their operations, or of their calls.
 
+mod runtime;
+
 use crate::client::api::{decode, encoded};
 use crate::client::connection::ConnectionArgs;
 use crate::client::queries::{get, why_nothing};
@@ -21,6 +23,9 @@ pub(crate) struct ServicesArgs {
     /// Show calls between services, including databases, caches and queues
     #[arg(long, conflicts_with = "service")]
     calls: bool,
+    /// Show the instances of the service, with their heaps, garbage collection, threads and connection pools
+    #[arg(long, requires = "service")]
+    runtime: bool,
     #[command(flatten)]
     times: TimesArgs,
     /// Print the response as JSON
@@ -32,6 +37,14 @@ pub(crate) struct ServicesArgs {
 
 /// `outrigger services`
 pub(crate) async fn run(args: ServicesArgs) -> Result<(), Failure> {
+    if let Some(service) = &args.service
+        && args.runtime
+    {
+        let mut parameters = args.times.parameters();
+        parameters.push(("service", service.clone()));
+        let json = get(&args.connection.resolve(), "/api/v1/services/runtime", &parameters, "").await?;
+        return runtime::show(service, &json, args.json);
+    }
     let path = match &args.service {
         Some(service) => format!("/api/v1/services/{}/operations", encoded(service)),
         None if args.calls => "/api/v1/services/graph".to_owned(),

@@ -232,13 +232,13 @@ impl Requests {
 
     /// Like [`Requests::add`], for a sampled request.
     #[inline]
-    pub(crate) fn add_weighted(&mut self, nanos: i64, weight: Weight, is_error: bool) -> u64 {
+    pub fn add_weighted(&mut self, nanos: i64, weight: Weight, is_error: bool) -> u64 {
         self.errors += weight.times(is_error.into());
         self.durations.for_weight(weight).add(nanos)
     }
 
     /// Like [`Requests::add_weighted`], for `count` spans of one duration.
-    pub(crate) fn add_repeated(&mut self, nanos: i64, count: u64, weight: Weight, is_error: bool) -> u64 {
+    pub fn add_repeated(&mut self, nanos: i64, count: u64, weight: Weight, is_error: bool) -> u64 {
         self.errors += weight.times(count * u64::from(is_error));
         self.durations.for_weight(weight).add_many(nanos, count)
     }

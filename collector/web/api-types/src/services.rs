@@ -31,6 +31,7 @@ pub struct ServiceBucket {
     /// Percentiles are estimates, usually within ten per cent.
     pub p50_nano: i64,
     pub p95_nano: i64,
+    pub p99_nano: i64,
 }
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]

@@ -166,27 +166,28 @@ impl DetailsParams {
         let DetailsParams { namespace, cluster, .. } = self;
         match (&self.host, &self.workload, &self.pod, &self.service) {
             (Some(name), None, None, None) => Ok(Target::Host { cluster, name }),
-            (None, Some(name), None, None) => Ok(Target::Workload { cluster, namespace, kind: self.kind()?, name }),
+            (None, Some(name), None, None) => {
+                Ok(Target::Workload { cluster, namespace, kind: parse_kind(&self.kind)?, name })
+            }
             (None, None, Some(name), None) => Ok(Target::Pod { cluster, namespace, name }),
             (None, None, None, Some(name)) => Ok(Target::Service(name)),
             _ => Err(ApiError::parameter("host", "give exactly one of host, workload, pod and service")),
         }
     }
+}
 
-    fn kind(&self) -> Result<Option<ObjectKind>, ApiError> {
-        let kind = ObjectKind::ALL.into_iter().find(|kind| kind.name().eq_ignore_ascii_case(&self.kind));
-        if kind.is_none() && !self.kind.is_empty() {
-            return Err(ApiError::parameter(
-                "kind",
-                "kind must be Deployment, StatefulSet, DaemonSet, CronJob, Job or Pod",
-            ));
-        }
-        Ok(kind)
+/// An empty text stands for any kind.
+pub(crate) fn parse_kind(text: &str) -> Result<Option<ObjectKind>, ApiError> {
+    let kind = ObjectKind::ALL.into_iter().find(|kind| kind.name().eq_ignore_ascii_case(text));
+    if kind.is_none() && !text.is_empty() {
+        let message = "kind must be Deployment, StatefulSet, DaemonSet, CronJob, Job or Pod";
+        return Err(ApiError::parameter("kind", message));
     }
+    Ok(kind)
 }
 
 /// The range up to the present. Nothing has been measured after that.
-fn read_range(ctx: &QueryContext<'_>, time: &RangeParams) -> Result<TimeRange, ApiError> {
+pub(crate) fn read_range(ctx: &QueryContext<'_>, time: &RangeParams) -> Result<TimeRange, ApiError> {
     let present = ctx.state.present(time.tz.as_deref())?;
     let range = closed(time.range(present)?, time.end.is_some(), present.now);
     ctx.is_about(range);
@@ -195,7 +196,7 @@ fn read_range(ctx: &QueryContext<'_>, time: &RangeParams) -> Result<TimeRange, A
 }
 
 /// Inspects the end of a range in the caller's environment. See [`Inspection::latest`] for the returned time.
-fn inspect<T>(
+pub(crate) fn inspect<T>(
     ctx: &QueryContext<'_>,
     range: TimeRange,
     host: Option<&str>,
@@ -208,15 +209,19 @@ fn inspect<T>(
     let metrics = Metrics { source: &source, watch: &watch, is_remote: ctx.snapshot().has_external() };
     let result =
         Inspection::latest(metrics, range, host).and_then(|(inspection, as_of)| Ok((work(&inspection)?, as_of)));
-    result.map_err(|error| match error {
+    result.map_err(series_error)
+}
+
+pub(crate) fn series_error(error: SeriesError) -> ApiError {
+    match error {
         SeriesError::Stopped(reason) => {
             ApiError::new(ErrorClass::Overloaded, format!("{reason}; try a shorter time range"))
         }
         SeriesError::Damaged(reason) => ApiError::new(ErrorClass::Corrupt, reason),
-    })
+    }
 }
 
-fn find_services(ctx: &QueryContext<'_>, range: TimeRange) -> Services {
+pub(crate) fn find_services(ctx: &QueryContext<'_>, range: TimeRange) -> Services {
     let recent = TimeRange { start: range.end.saturating_sub(PLACEMENT_TIME), ..range };
     let mut streams = Vec::new();
     for snapshot in ctx.state.snapshots(ctx.tenant) {

@@ -123,8 +123,9 @@ fn buckets_by_name(
 
 /// Converts a bucket to its API form.
 fn render_bucket(bucket: &insights::ServiceBucket) -> ServiceBucket {
-    let insights::ServiceBucket { start, requests, errors, slow, p50_nanos, p95_nanos } = *bucket;
-    ServiceBucket { start: Time::new(start), requests, errors, slow, p50_nano: p50_nanos, p95_nano: p95_nanos }
+    let insights::ServiceBucket { start, requests, errors, slow, p50_nanos, p95_nanos, p99_nanos } = *bucket;
+    let start = Time::new(start);
+    ServiceBucket { start, requests, errors, slow, p50_nano: p50_nanos, p95_nano: p95_nanos, p99_nano: p99_nanos }
 }
 
 async fn get_operations(
@@ -190,7 +191,7 @@ fn service_stats(group: &GroupStats, known: TimeRange) -> ServiceStats<'_> {
 }
 
 /// `known` is the time that has data.
-fn request_stats(stats: &Stats, proxy: Option<&ProxyStats>, known: TimeRange) -> RequestStats {
+pub(crate) fn request_stats(stats: &Stats, proxy: Option<&ProxyStats>, known: TimeRange) -> RequestStats {
     let Stats { requests, errors, p50_nanos, p95_nanos, p99_nanos } = *stats;
     let seconds = known.end.since(known.start).as_secs_f64();
     // Counts of spans are far below 2^53.

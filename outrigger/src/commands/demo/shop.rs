@@ -18,10 +18,13 @@ mod instance;
 mod machine;
 mod request;
 
-pub(super) use emitted::{Emitted, LogRecord, Service, Severity, Span, SpanKind};
+pub(super) use emitted::{Emitted, Language, LogRecord, Service, Severity, Span, SpanKind};
 use fastrand::Rng;
 use incident::{Incident, Incidents, POISON_ORDER, SECOND};
-pub(super) use instance::{CPU_LIMIT_CORES, Event, EventReason, Instance, MEMORY_LIMIT_BYTES, NAMESPACE, Reading};
+pub(super) use instance::{
+    CPU_LIMIT_CORES, Event, EventReason, HEAP_LIMIT_BYTES, Instance, MEMORY_LIMIT_BYTES, NAMESPACE, POOL_CONNECTIONS,
+    Process, Reading,
+};
 use machine::MACHINE_INTERVAL;
 pub(super) use machine::{CORES, DISK_BYTES, MACHINE_MEMORY_BYTES, Machine};
 use request::{Message, Request};

@@ -21,3 +21,20 @@ fn services_whose_names_are_near_are_reported() {
     assert_eq!(near_services(Some(&no_results(json!({ "near": [] })))), None);
     assert_eq!(near_services(None), None);
 }
+
+#[test]
+fn instances_show_their_figures_against_the_limits_and_leave_out_what_none_measures() {
+    let unmeasured = json!({ "values": [] });
+    let instance = json!({
+        "name": "web-1:8080", "id": "a", "q": "", "version": "1.4.0", "first_time": TIME, "last_time": TIME,
+        "is_running": true, "requests": 200, "errors": 3, "p95_nano": 2_000_000, "threads": 41.0,
+        "heap": { "used": 100_663_296.0, "limit": 134_217_728.0, "values": [] },
+        "pool": { "used": 6.0, "limit": 6.0, "values": [] }, "memory": unmeasured,
+    });
+    let text = runtime::instance_table(&[completed(json!({}), instance)]);
+    let words: Vec<&str> = text.split_whitespace().collect();
+    assert_eq!(
+        words.join(" "),
+        "instance version requests errors p95 heap threads pool web-1:8080 1.4.0 200 3 (1.5%) 2ms 96/128Mi 41 6/6"
+    );
+}

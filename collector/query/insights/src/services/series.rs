@@ -45,6 +45,8 @@ pub struct ServiceBucket {
     pub p50_nanos: i64,
     /// The same for the 95th percentile.
     pub p95_nanos: i64,
+    /// The same for the 99th percentile.
+    pub p99_nanos: i64,
 }
 
 /// What was found.
@@ -193,6 +195,7 @@ fn bucket(start: i64, layers: [LayerRequests; 3]) -> ServiceBucket {
         slow: slow.rounded(),
         p50_nanos: percentile(&steps, 50),
         p95_nanos: percentile(&steps, 95),
+        p99_nanos: percentile(&steps, 99),
     }
 }
 

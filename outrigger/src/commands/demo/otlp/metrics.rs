@@ -1,6 +1,8 @@
 //! The metrics of the shop, with the names and resources of their real senders: the SDK in each process, the receivers
 //! `host_metrics`, `kubelet_stats` and `k8s_cluster`, and kube-state-metrics.
 
+mod runtime;
+
 use super::{Attributes, attributes, pod_attributes, process_attributes, scope, time};
 use crate::commands::demo::shop::{
     CORES, CPU_LIMIT_CORES, DISK_BYTES, Emitted, Instance, MACHINE_MEMORY_BYTES, MEMORY_LIMIT_BYTES, Machine,
@@ -19,6 +21,7 @@ enum Kind {
     /// A sum that may fall.
     Level,
     Counter,
+    Histogram,
 }
 
 /// The name, unit and kind of a metric.
@@ -100,8 +103,11 @@ impl Body {
         own.add(("process.memory.usage", "By", Kind::Gauge), integer(&now, process.memory_bytes));
         own.add(("process.uptime", "s", Kind::Gauge), fraction(&now, seconds(reading.time - process.started)));
         let mut used = fraction(&now, seconds(process.cpu_nanos));
-        used["startTimeUnixNano"] = json!(time(process.started, self.opened));
+        let started = time(process.started, self.opened);
+        used["startTimeUnixNano"] = json!(started);
         own.add(("process.cpu.time", "s", Kind::Counter), used);
+        let mut writer = runtime::Writer { samples: own, now: &now, started: &started };
+        writer.add_runtime(reading.instance.service.language(), &process);
     }
 
     /// Takes the readings of all pods of one service at one time.
@@ -194,6 +200,10 @@ fn metric_to_json(metric: Metric, samples: Vec<Value>) -> Value {
         Kind::Level | Kind::Counter => {
             shown["sum"] = json!({ "aggregationTemporality": 2, "isMonotonic": kind == Kind::Counter });
             &mut shown["sum"]
+        }
+        Kind::Histogram => {
+            shown["histogram"] = json!({ "aggregationTemporality": 2 });
+            &mut shown["histogram"]
         }
     };
     data["dataPoints"] = Value::Array(samples);

@@ -19,6 +19,14 @@ pub(in super::super) enum Service {
     Thumbs,
 }
 
+/// What a service is written in.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in super::super) enum Language {
+    Java,
+    Go,
+    Node,
+}
+
 impl Service {
     pub(super) const ALL: [Service; 7] = [
         Service::Gateway,
@@ -39,6 +47,14 @@ impl Service {
             Service::Payment => "payment",
             Service::Mail => "mail",
             Service::Thumbs => "thumbs",
+        }
+    }
+
+    pub(in super::super) fn language(self) -> Language {
+        match self {
+            Service::Checkout | Service::Stock | Service::Thumbs => Language::Java,
+            Service::Gateway | Service::Cart => Language::Go,
+            Service::Payment | Service::Mail => Language::Node,
         }
     }
 

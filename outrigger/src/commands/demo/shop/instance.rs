@@ -11,6 +11,14 @@ pub(in super::super) const NAMESPACE: &str = "shop";
 pub(in super::super) const CPU_LIMIT_CORES: f64 = 0.5;
 /// A container that uses more memory is killed.
 pub(in super::super) const MEMORY_LIMIT_BYTES: i64 = 512 * MIB;
+/// The heap of a JVM may take more than its container has left, so the container is killed first.
+pub(in super::super) const HEAP_LIMIT_BYTES: i64 = 448 * MIB;
+/// The memory of a process besides its heap.
+const OFF_HEAP_BYTES: i64 = 72 * MIB;
+pub(in super::super) const POOL_CONNECTIONS: i64 = 10;
+/// The CPU time between two garbage collections, and the pause of each.
+const COLLECTION_CPU_NANOS: i64 = 120_000_000;
+const COLLECTION_PAUSE_NANOS: i64 = 6_000_000;
 /// The time from the kill of a container until it responds again.
 const RESTART: i64 = 25 * SECOND;
 /// How long the first releases had been running when the shop opened.
@@ -47,6 +55,8 @@ pub(in super::super) struct Process {
     pub(in super::super) cpu_nanos: i64,
     /// The CPU that it uses at the moment.
     pub(in super::super) millicores: i64,
+    /// The connections to its database that are in use, if it has a pool.
+    pub(in super::super) connections: Option<i64>,
 }
 
 /// What Kubernetes reports about a pod or its Deployment.
@@ -99,6 +109,23 @@ fn random_suffix(seed: u64, letters: &[u8], length: usize) -> String {
     (0..length).map(|_| char::from(letters[rng.usize(..letters.len())])).collect::<String>()
 }
 
+impl Process {
+    /// Garbage comes and goes on top of what the heap keeps.
+    pub(in super::super) fn heap_bytes(&self) -> i64 {
+        self.memory_bytes - OFF_HEAP_BYTES - self.millicores % 13 * MIB
+    }
+
+    pub(in super::super) fn threads(&self) -> i64 {
+        36 + self.millicores % 4 + 2 * self.connections.unwrap_or(0)
+    }
+
+    /// The garbage collections since its start, and the nanoseconds that they took.
+    pub(in super::super) fn collections(&self) -> (i64, i64) {
+        let count = self.cpu_nanos / COLLECTION_CPU_NANOS;
+        (count, count * COLLECTION_PAUSE_NANOS)
+    }
+}
+
 impl Reading {
     pub(super) fn at(time: i64, service: Service, host: u8, incidents: Incidents) -> Reading {
         let instance = Instance::at(time, service, host, incidents);
@@ -106,7 +133,9 @@ impl Reading {
         let usual_bytes = (96 + 14 * service as i64 + 5 * i64::from(host)) * MIB;
         let cpu_percent = 4 + service as i64;
         let millicores = cpu_percent * 10 - 6 + noise % 13;
-        let usual = Process { started: 0, memory_bytes: usual_bytes + noise, cpu_nanos: 0, millicores };
+        let held = if incidents.is_on(Incident::SlowDatabase, time) { 7 } else { 0 };
+        let connections = (service == Service::Stock).then_some(held + noise % 3);
+        let usual = Process { started: 0, memory_bytes: usual_bytes + noise, cpu_nanos: 0, millicores, connections };
         let since = |started: i64| Process { started, cpu_nanos: (time - started) / 100 * cpu_percent, ..usual };
         if service == Service::Thumbs && incidents.is_on(Incident::MemoryLeak, time) {
             let cycle = 9 * MINUTE + i64::from(host) * 15 * SECOND;

@@ -1,0 +1,253 @@
+//! Reads the metrics of a service from all sources of the table, and sorts the series by the process that they are about.
+//!
+//! One lookup first tells which metrics the service has, so the other rows of the table cost no query.
+//!
+//! Start at [`Reader::read_service`].
+
+use crate::grid::{Grid, Values};
+use crate::limits::{ENTRY_CHARGE_BYTES, LOOKBACK_MS, MINUTE_MS, NAMED_TARGETS_MAX, SECOND_MS};
+use crate::measurement::{Measurement, Source};
+use crate::process::{Identity, Process, Reading};
+use model::{LabelSet, NAME_LABEL, QueryWatch, SeriesError, SeriesSelection, SeriesSource};
+use promql::{Engine, PromqlError, Query, Settings, Steps};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// What the labels of a series say about its process. Each text is empty if they do not say it.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Target {
+    pub(crate) instance: String,
+    pub(crate) k8s_namespace: String,
+    pub(crate) pod: String,
+    pub(crate) host: String,
+}
+
+/// The metrics of a service.
+#[derive(Debug, Default)]
+pub(crate) struct Measured {
+    pub(crate) readings: BTreeMap<Target, Vec<Reading>>,
+    /// The resources of the processes that send by OTLP, by their label `instance`.
+    pub(crate) identities: BTreeMap<String, Identity>,
+    /// The language of the first library whose metrics were found.
+    pub(crate) language: Option<&'static str>,
+}
+
+pub(crate) struct Reader<'a> {
+    pub(crate) source: &'a dyn SeriesSource,
+    pub(crate) watch: &'a dyn QueryWatch,
+    pub(crate) grid: Grid,
+}
+
+/// Matchers that select series of a service.
+enum Scope {
+    Job(String),
+    /// A pod may have other programs too, such as an exporter.
+    Pods(String),
+}
+
+impl Reader<'_> {
+    /// Reads the series that have the job of a service, or one of its pods.
+    pub(crate) fn read_service(&self, service: &str, processes: &[Process]) -> Result<Measured, SeriesError> {
+        let languages = distinct(processes, |identity| identity.language.clone());
+        let mut measured = Measured::default();
+        for scope in scopes(service, processes) {
+            let (Scope::Job(matchers) | Scope::Pods(matchers)) = &scope;
+            let present = self.find_present(matchers)?;
+            for (index, source) in Source::all().iter().enumerate() {
+                let is_in_scope = matches!(scope, Scope::Job(_)) || is_of_program(source, &languages);
+                if is_in_scope && present.contains(source.metric) {
+                    // The figures that Kubernetes reports for a pod have the rank 0.
+                    self.read_source(source, index + 1, matchers, &mut measured)?;
+                }
+            }
+            if matches!(scope, Scope::Job(_)) && !present.is_empty() {
+                self.read_identities(matchers, &mut measured)?;
+            }
+        }
+        Ok(measured)
+    }
+
+    /// Evaluates a query at the times of the grid.
+    pub(crate) fn evaluate(&self, text: &str) -> Result<Vec<(LabelSet, Values)>, SeriesError> {
+        let Reader { source, watch, grid } = *self;
+        let settings = Settings::default();
+        let engine = Engine { source, watch, workers: &promql::Alone, settings: &settings };
+        let query = Query::parse_under(text, watch).map_err(to_series_error)?;
+        let steps = Steps { first_ms: grid.first_ms, last_ms: grid.last_ms, step_ms: grid.step_ms };
+        let output = engine.range(&query, steps).map_err(to_series_error)?;
+        let promql::Value::Matrix(all) = output.value else { return Ok(Vec::new()) };
+        let mut found = Vec::new();
+        for series in all {
+            let values = grid.place(&series.samples);
+            let bytes = ENTRY_CHARGE_BYTES + size_of_val(values.as_slice()) as u64;
+            watch.holds(isize::try_from(bytes).unwrap_or(isize::MAX))?;
+            if values.iter().any(Option::is_some) {
+                found.push((series.labels, values));
+            }
+        }
+        Ok(found)
+    }
+
+    /// The metrics of the table that have series with these matchers.
+    fn find_present(&self, matchers: &str) -> Result<BTreeSet<String>, SeriesError> {
+        let names: BTreeSet<&str> = Source::all().iter().map(|source| source.metric).collect();
+        let selector = format!("{{{NAME_LABEL}=~\"{}\", {matchers}}}", Vec::from_iter(names).join("|"));
+        let matchers = promql::matchers([selector.as_str()].into_iter(), self.watch).map_err(to_series_error)?.concat();
+        let selection =
+            SeriesSelection { matchers, first_ms: self.grid.first_ms - LOOKBACK_MS, last_ms: self.grid.last_ms };
+        let found = self.source.find(&selection, self.watch)?;
+        Ok(found.iter().map(|series| series.labels.get(NAME_LABEL).to_owned()).collect())
+    }
+
+    fn read_source(
+        &self,
+        source: &'static Source,
+        rank: usize,
+        matchers: &str,
+        measured: &mut Measured,
+    ) -> Result<(), SeriesError> {
+        let window_s = self.grid.step_ms.max(MINUTE_MS) / SECOND_MS;
+        let mut queries = vec![(source.measurement, source.query(matchers, window_s))];
+        match source.measurement {
+            Measurement::Cpu => queries.push((Measurement::CpuTime, source.samples_query(matchers))),
+            Measurement::Heap | Measurement::Threads | Measurement::Memory if !source.is_of_container() => {
+                queries.push((Measurement::SampleTime, source.sample_times_query(matchers)));
+            }
+            _ => {}
+        }
+        for (measurement, query) in queries {
+            let query: Arc<str> = query.into();
+            for (labels, values) in self.evaluate(&query)? {
+                let pool = labels.get(source.pool_label).to_owned();
+                let readings = measured.readings.entry(Target::new(&labels)).or_default();
+                // A series may be in two scopes.
+                if !readings
+                    .iter()
+                    .any(|known| (known.measurement, known.rank, &known.pool) == (measurement, rank, &pool))
+                {
+                    readings.push(Reading { measurement, rank, query: query.clone(), pool, values });
+                }
+                measured.language = measured.language.or(only_language(source));
+            }
+        }
+        Ok(())
+    }
+
+    fn read_identities(&self, matchers: &str, measured: &mut Measured) -> Result<(), SeriesError> {
+        let labels = "instance, k8s_namespace_name, k8s_pod_name, host_name, process_pid, service_version, \
+                      telemetry_sdk_language";
+        let mut all = self.evaluate(&format!("max by ({labels}) (target_info{{{matchers}}})"))?;
+        // A process that keeps its id through a release has two resources, of which the newer counts.
+        all.sort_by_key(|(_, values)| values.iter().position(Option::is_some));
+        for (labels, _) in all {
+            let identity = Identity {
+                id: labels.get("instance").to_owned(),
+                k8s_namespace: labels.get("k8s_namespace_name").to_owned(),
+                pod: labels.get("k8s_pod_name").to_owned(),
+                host: labels.get("host_name").to_owned(),
+                pid: labels.get("process_pid").to_owned(),
+                version: labels.get("service_version").to_owned(),
+                language: labels.get("telemetry_sdk_language").to_owned(),
+                ..Identity::default()
+            };
+            measured.identities.insert(identity.id.clone(), identity);
+        }
+        Ok(())
+    }
+}
+
+impl Target {
+    fn new(labels: &LabelSet) -> Target {
+        Target {
+            instance: labels.get("instance").to_owned(),
+            k8s_namespace: first_label(labels, ["k8s_namespace_name", "namespace"]),
+            pod: first_label(labels, ["k8s_pod_name", "pod"]),
+            host: labels.get("host_name").to_owned(),
+        }
+    }
+}
+
+fn first_label(labels: &LabelSet, names: [&str; 2]) -> String {
+    names.into_iter().map(|name| labels.get(name)).find(|value| !value.is_empty()).unwrap_or("").to_owned()
+}
+
+/// The matcher for the `job` of a service, which begins with its namespace: `cart` and `cart.shop` both match `shop/cart`.
+pub(crate) fn job_matcher(service: &str) -> String {
+    let mut pattern = format!("(.+/)?{}", escape(service));
+    if let Some((name, namespace)) = service.rsplit_once('.') {
+        pattern.push_str(&format!("|{}/{}", escape(namespace), escape(name)));
+    }
+    format!("job=~{}", quoted(&pattern))
+}
+
+fn scopes(service: &str, processes: &[Process]) -> Vec<Scope> {
+    let mut scopes = vec![Scope::Job(job_matcher(service))];
+    let namespaces = distinct(processes, |identity| identity.k8s_namespace.clone());
+    // The job of `cart.shop` is just `cart` if only Kubernetes names the namespace. Other namespaces have that job too.
+    if let Some((name, namespace)) = service.rsplit_once('.')
+        && namespaces == [namespace]
+    {
+        let instances = any_of(&distinct(processes, Identity::instance_label));
+        scopes.push(Scope::Job(format!("job={}, instance=~{instances}", quoted(name))));
+    }
+    let pods = distinct(processes, |identity| identity.pod.clone());
+    if !pods.is_empty() {
+        let mut matchers = format!("pod=~{}", any_of(&pods));
+        if !namespaces.is_empty() {
+            let or_none = [namespaces, vec![String::new()]].concat();
+            matchers.push_str(&format!(", namespace=~{}", any_of(&or_none)));
+        }
+        scopes.push(Scope::Pods(matchers));
+    }
+    scopes
+}
+
+/// The texts that the newest processes have for something, without the empty one.
+fn distinct(processes: &[Process], text: impl Fn(&Identity) -> String) -> Vec<String> {
+    let mut texts = BTreeSet::new();
+    for process in processes.iter().rev() {
+        if texts.len() == NAMED_TARGETS_MAX {
+            break;
+        }
+        texts.insert(text(&process.identity));
+    }
+    texts.into_iter().filter(|text| !text.is_empty()).collect()
+}
+
+/// Whether a program in one of these languages may send a metric. No language stands for any.
+fn is_of_program(source: &Source, languages: &[String]) -> bool {
+    let mut senders = source.senders.iter();
+    senders.any(|sender| {
+        languages.is_empty() || sender.language.is_empty() || languages.iter().any(|known| known == sender.language)
+    }) || source.metric.starts_with("db_client_")
+}
+
+fn only_language(source: &Source) -> Option<&'static str> {
+    let language = source.senders.first()?.language;
+    (!language.is_empty() && source.senders.iter().all(|sender| sender.language == language)).then_some(language)
+}
+
+/// A quoted regular expression for exactly these texts.
+fn any_of(texts: &[String]) -> String {
+    let patterns: Vec<String> = texts.iter().map(|text| escape(text)).collect();
+    quoted(&patterns.join("|"))
+}
+
+fn escape(text: &str) -> String {
+    let mut pattern = String::new();
+    for character in text.chars() {
+        if r"\.+*?()|[]{}^$".contains(character) {
+            pattern.push('\\');
+        }
+        pattern.push(character);
+    }
+    pattern
+}
+
+fn quoted(text: &str) -> String {
+    format!("\"{}\"", text.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n"))
+}
+
+fn to_series_error(error: PromqlError) -> SeriesError {
+    SeriesError::Stopped(error.to_string())
+}
