@@ -44,6 +44,16 @@ struct SavedRuleFile {
     receivers: Vec<String>,
 }
 
+#[derive(Serialize, JsonSchema)]
+struct RulePreview {
+    /// The `expr` or the `search` that would be evaluated.
+    query: String,
+    /// The template of the alert's summary.
+    summary: String,
+    /// The rule as a rule file, which `/api/v1/rules/check` can backtest.
+    yaml: String,
+}
+
 pub(crate) fn declare<S: Clone + Send + Sync + 'static>(routes: &mut Routes<S>)
 where
     QueryState: FromRef<S>,
@@ -57,13 +67,20 @@ where
         .errors(&[400, 404, 500, 503]);
     routes.add(operation, export);
 
-    let operation = Operation::post("/api/v1/rules/saved/add", "Saves a search as an alerting rule")
+    let operation = Operation::post("/api/v1/rules/saved/add", "Saves a query with a threshold as an alerting rule")
         .named("alerts", "save_rule")
         .description("The rule is durable before the response is sent, and is evaluated from then on.")
         .body::<NewRule>()
         .json::<RuleName>(200, "The rule is saved.")
         .errors(&[400, 404, 413, 500, 503]);
     routes.add(operation.needs(Scope::Alerts), add);
+
+    let operation = Operation::post("/api/v1/rules/saved/preview", "Validates a rule without saving it")
+        .named("alerts", "preview_saved_rule")
+        .body::<NewRule>()
+        .json::<RulePreview>(200, "The rule as it would be saved.")
+        .errors(&[400, 404, 413, 500, 503]);
+    routes.add(operation, preview);
 
     let operation = Operation::post("/api/v1/rules/saved/remove", "Removes a saved rule")
         .named("alerts", "remove_saved_rule")
@@ -89,7 +106,8 @@ async fn export(
                 let labels = [("alertname", planned.name), ("service", planned.service)];
                 let labels = LabelSet::new(labels.map(|(name, value)| (name.into(), value.trim().into())).into());
                 let receivers = receivers.names_taking(&book.sent_labels(&tenant, &labels));
-                ctx.json(&SavedRuleFile { yaml: SavedRule::file(&book.saved.for_tenant(&tenant)?), receivers })
+                let yaml = SavedRule::file(&book.saved.for_tenant(&tenant)?, book.language());
+                ctx.json(&SavedRuleFile { yaml, receivers })
             },
         )
         .await
@@ -116,6 +134,23 @@ async fn add(
         .await?;
     tracing::info!(target: AUDIT_TARGET, tenant = %access.tenant(), caller = access.name(), name, "rule saved");
     Ok(Json(RuleName { name }))
+}
+
+async fn preview(
+    State(state): State<QueryState>,
+    State(book): State<Arc<RuleRegistry>>,
+    access: Access,
+    request: Request,
+) -> Result<BufferedResponse, ApiError> {
+    let new: NewRule = state.read_change(&access, Scope::Query, request, "a rule").await?;
+    let language = book.language();
+    state
+        .run_query(&access, "saved rule preview", new, move |ctx: &QueryContext<'_>, new: NewRule| {
+            let rule = new.checked(String::new(), ctx.state.clock.now())?;
+            let summary = rule.summary(language);
+            ctx.json(&RulePreview { query: rule.query(), summary, yaml: SavedRule::file(&[rule], language) })
+        })
+        .await
 }
 
 async fn remove(

@@ -1,78 +1,224 @@
 //! Validates a rule that a caller wants to save.
 
-use super::{SAVED_RULES_FILE, SavedRule, signal_named};
+use super::threshold::{Direction, RuleSource, Threshold, ThresholdUnit};
+use super::{SAVED_RULES_FILE, SavedRule};
 use crate::limits::{
-    SAVED_RULE_NAME_CHARS_MAX, SAVED_RULE_QUERY_BYTES_MAX, SAVED_RULE_REGEX_BYTES_MAX, SAVED_RULE_WINDOW_MINUTES_MAX,
+    SAVED_RULE_FOR_MINUTES_MAX, SAVED_RULE_NAME_CHARS_MAX, SAVED_RULE_PROMQL_BYTES_MAX,
+    SAVED_RULE_PROMQL_REGEX_BYTES_MAX, SAVED_RULE_QUERY_BYTES_MAX, SAVED_RULE_REGEX_BYTES_MAX,
+    SAVED_RULE_WINDOW_MINUTES_MAX,
 };
+use crate::locale::Language;
 use crate::search::StoredRecords;
 use basics::Timestamp;
-use model::Present;
-use rules::RuleFile;
+use model::{Environment, Field, Pipe, Present, QueryWatch, RecordField, SeriesError, StatFunction, StatGroup};
+use promql::Query;
+use rules::{RuleFile, query_text};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use service::ApiError;
 use service::tenant_file::one_line;
+use std::sync::atomic::{AtomicIsize, Ordering};
 use std::time::Duration;
 
+const WINDOW_MINUTES_DEFAULT: u16 = 5;
+/// Larger thresholds are no exact numbers in a query.
+const THRESHOLD_MAX: f64 = 1e18;
+const TOO_LARGE: &str = "this query is too large for a saved rule; shorten it, or use a rule file";
+
 /// A rule to save.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(description = "")]
 pub struct NewRule {
     /// The alert name.
     #[schemars(length(min = 1, max = SAVED_RULE_NAME_CHARS_MAX))]
     name: String,
-    #[schemars(extend("enum" = ["logs", "spans"]))]
+    #[schemars(extend("enum" = ["logs", "spans", "metrics"]))]
     signal: String,
-    /// A search without pipes.
+    /// PromQL for `metrics`. Otherwise a search, whose matches are counted, or a search that ends in a `stats` with one
+    /// function.
     q: String,
-    /// The threshold: the alert fires while more records than this match within the window.
-    above: u32,
+    /// The alert fires while the value is above this threshold. Set either `above` or `below`.
+    above: Option<f64>,
+    /// The alert fires while the value is below this threshold.
+    below: Option<f64>,
+    /// The unit of the value and of the threshold.
+    #[serde(default)]
+    unit: ThresholdUnit,
+    /// The period that a search covers; 5 by default. PromQL has its own ranges.
     #[schemars(range(min = 1, max = SAVED_RULE_WINDOW_MINUTES_MAX))]
-    window_minutes: u16,
+    window_minutes: Option<u16>,
+    /// How long the value must be beyond the threshold before the alert fires.
+    #[serde(default)]
+    #[schemars(range(max = SAVED_RULE_FOR_MINUTES_MAX))]
+    for_minutes: u16,
     /// The `service` label of the alert.
     #[serde(default)]
     service: String,
+    /// Limits PromQL to the series of this environment, and to those without one.
+    #[serde(default)]
+    environment: String,
 }
+
+/// Counts the memory of a query's regular expressions, and refuses too much.
+#[derive(Default)]
+struct RegexBudget(AtomicIsize);
 
 impl NewRule {
     /// Validates the rule. `by` is its author. An error names the invalid field.
     pub fn checked(self, by: String, now: Timestamp) -> Result<SavedRule, ApiError> {
-        let NewRule { name, signal, q, above, window_minutes, service } = self;
-        let name = one_line("name", &name, SAVED_RULE_NAME_CHARS_MAX)?;
-        let service =
-            if service.is_empty() { service } else { one_line("service", &service, SAVED_RULE_NAME_CHARS_MAX)? };
-        // A label is a template.
-        if service.contains("{{") {
-            return Err(ApiError::parameter("service", "a service name must not contain {{"));
+        let source = RuleSource::from_name(&self.signal)
+            .ok_or_else(|| ApiError::parameter("signal", "signal must be logs, spans or metrics"))?;
+        if self.for_minutes > SAVED_RULE_FOR_MINUTES_MAX {
+            let message =
+                format!("the pending period of a saved rule can be at most {SAVED_RULE_FOR_MINUTES_MAX} minutes");
+            return Err(ApiError::parameter("for_minutes", message));
         }
-        let signal =
-            signal_named(&signal).ok_or_else(|| ApiError::parameter("signal", "signal must be logs or spans"))?;
-        if !(1..=SAVED_RULE_WINDOW_MINUTES_MAX).contains(&window_minutes) {
-            let message = format!("the window of a saved rule must be 1 to {SAVED_RULE_WINDOW_MINUTES_MAX} minutes");
-            return Err(ApiError::parameter("window_minutes", message));
+        let mut rule = SavedRule {
+            name: one_line("name", &self.name, SAVED_RULE_NAME_CHARS_MAX)?,
+            source,
+            q: self.q.trim().to_owned(),
+            threshold: self.threshold()?,
+            window_minutes: self.window_minutes(source)?,
+            for_minutes: self.for_minutes,
+            service: label_value("service", &self.service)?,
+            environment: label_value("environment", &self.environment)?,
+            by,
+            saved_ms: now.as_millis(),
+        };
+        match source {
+            RuleSource::Records(signal) => check_search(&mut rule, Present { signal, ..Present::from(now) })?,
+            RuleSource::Metrics => check_promql(&mut rule)?,
         }
-        let q = if q.trim().is_empty() { "*" } else { q.trim() };
-        let present = Present { signal, ..Present::from(now) };
-        if q.len() > SAVED_RULE_QUERY_BYTES_MAX || search_lang::regex_bytes(q, present) > SAVED_RULE_REGEX_BYTES_MAX {
-            return Err(ApiError::parameter(
-                "q",
-                "this search is too large for a saved rule; shorten it, or use a rule file",
-            ));
-        }
-        search_lang::parse(q, present)
-            .map_err(|error| ApiError::new(error.class(), error.message).in_query(error.span, error.suggestion))?;
-        let saved_ms = now.as_millis();
-        let rule = SavedRule { name, signal, q: q.to_owned(), above, window_minutes, service, by, saved_ms };
-        // The two pipes must be all that there are, and must not have become part of the caller's text.
-        if !search_lang::parse_pipeline(&rule.search(), present).is_ok_and(|(_, pipes)| pipes.len() == 2) {
-            return Err(ApiError::parameter("q", "a saved rule cannot contain pipes"));
-        }
-        let file = RuleFile::parse(SAVED_RULES_FILE, &SavedRule::file(std::slice::from_ref(&rule)), Duration::ZERO);
+        let text = SavedRule::file(std::slice::from_ref(&rule), Language::English);
+        let file = RuleFile::parse(SAVED_RULES_FILE, &text, Duration::ZERO);
         let file = StoredRecords::with_empty(|none| file.with_searches_checked(none));
         match file.problems.into_iter().next() {
             Some(problem) => Err(ApiError::parameter("q", problem.message)),
             None => Ok(rule),
         }
+    }
+
+    fn threshold(&self) -> Result<Threshold, ApiError> {
+        let (direction, value) = match (self.above, self.below) {
+            (Some(value), None) => (Direction::Above, value),
+            (None, Some(value)) => (Direction::Below, value),
+            _ => return Err(ApiError::parameter("above", "a rule needs one threshold; set either above or below")),
+        };
+        if value.abs() > THRESHOLD_MAX {
+            return Err(ApiError::parameter(direction.name(), "a threshold must be between -1e18 and 1e18"));
+        }
+        Ok(Threshold { direction, value, unit: self.unit })
+    }
+
+    fn window_minutes(&self, source: RuleSource) -> Result<u16, ApiError> {
+        let message = match (source, self.window_minutes) {
+            (RuleSource::Metrics, None) => return Ok(0),
+            (RuleSource::Metrics, Some(_)) => "a PromQL rule has no window; write a range such as [5m]".to_owned(),
+            (RuleSource::Records(_), None) => return Ok(WINDOW_MINUTES_DEFAULT),
+            (RuleSource::Records(_), Some(minutes @ 1..=SAVED_RULE_WINDOW_MINUTES_MAX)) => return Ok(minutes),
+            (RuleSource::Records(_), Some(_)) => {
+                format!("the window of a saved rule must be 1 to {SAVED_RULE_WINDOW_MINUTES_MAX} minutes")
+            }
+        };
+        Err(ApiError::parameter("window_minutes", message))
+    }
+}
+
+/// Checks a text that becomes a label, unless it is empty. A label is a template.
+fn label_value(parameter: &'static str, text: &str) -> Result<String, ApiError> {
+    if text.is_empty() {
+        return Ok(String::new());
+    }
+    if text.contains("{{") {
+        return Err(ApiError::parameter(parameter, format!("the name of the {parameter} must not contain {{{{")));
+    }
+    one_line(parameter, text, SAVED_RULE_NAME_CHARS_MAX)
+}
+
+/// Checks the search of a rule, and sets the unit where its function decides that.
+fn check_search(rule: &mut SavedRule, present: Present) -> Result<(), ApiError> {
+    if !rule.environment.is_empty() {
+        let message = "environment applies only to PromQL; add deployment.environment.name=NAME to the search";
+        return Err(ApiError::parameter("environment", message));
+    }
+    if rule.q.is_empty() {
+        rule.q = "*".to_owned();
+    }
+    let q = &rule.q;
+    if q.len() > SAVED_RULE_QUERY_BYTES_MAX || search_lang::regex_bytes(q, present) > SAVED_RULE_REGEX_BYTES_MAX {
+        return Err(ApiError::parameter("q", TOO_LARGE));
+    }
+    let (_, pipes) = search_lang::parse_pipeline(q, present)
+        .map_err(|error| ApiError::new(error.class(), error.message).in_query(error.span, error.suggestion))?;
+    match measured_function(&pipes)? {
+        None | Some(StatFunction::Count(_) | StatFunction::CountDistinct(_) | StatFunction::Rate) => {
+            rule.threshold.unit = ThresholdUnit::Number;
+        }
+        Some(
+            StatFunction::Sum(field)
+            | StatFunction::Average(field)
+            | StatFunction::Min(field)
+            | StatFunction::Max(field)
+            | StatFunction::Quantile { field, .. },
+        ) => {
+            if *field == Field::Record(RecordField::Duration) {
+                rule.threshold.unit = ThresholdUnit::Seconds;
+            }
+        }
+    }
+    // The pipes that the rule adds must not have become part of the caller's text.
+    let whole =
+        search_lang::parse_pipeline(&rule.query(), present).map_err(|error| ApiError::parameter("q", error.message))?.1;
+    if !whole.iter().skip(pipes.len()).any(|pipe| matches!(pipe, Pipe::Where(_))) {
+        return Err(ApiError::parameter("q", "the search is incomplete; check its end"));
+    }
+    Ok(())
+}
+
+/// The function whose result is compared; `None` for a search without pipes.
+fn measured_function(pipes: &[Pipe]) -> Result<Option<&StatFunction>, ApiError> {
+    let Some((last, before)) = pipes.split_last() else { return Ok(None) };
+    let are_per_record = before.iter().all(|pipe| matches!(pipe, Pipe::Where(_) | Pipe::Parse { .. }));
+    let message = match last {
+        Pipe::Stats { groups, .. } if groups.iter().any(|group| matches!(group.by, StatGroup::TimeBucket(_))) => {
+            "a saved rule has a window instead of time buckets; remove the interval from `by`"
+        }
+        Pipe::Stats { columns, .. } if are_per_record && columns.len() == 1 => return Ok(Some(&columns[0].function)),
+        _ => "the pipes of a saved rule must end in one `stats` with one function, after any `where` and `parse`",
+    };
+    Err(ApiError::parameter("q", message))
+}
+
+/// Checks the PromQL of a rule, and limits it to the rule's environment.
+fn check_promql(rule: &mut SavedRule) -> Result<(), ApiError> {
+    // A query that is valid by itself cannot close the parentheses that the rule puts around it.
+    parse_promql(&rule.q)?;
+    rule.q = if rule.environment.is_empty() {
+        query_text::without_comments(&rule.q)
+    } else {
+        query_text::in_environment(&rule.q, &Environment(rule.environment.as_str().into()))
+    };
+    if parse_promql(&rule.q)?.selectors().is_empty() {
+        return Err(ApiError::parameter("q", "the query of a saved rule must read a metric"));
+    }
+    Ok(())
+}
+
+fn parse_promql(text: &str) -> Result<Query, ApiError> {
+    if text.len() > SAVED_RULE_PROMQL_BYTES_MAX {
+        return Err(ApiError::parameter("q", TOO_LARGE));
+    }
+    Query::parse_under(text, &RegexBudget::default()).map_err(|error| ApiError::parameter("q", error.to_string()))
+}
+
+impl QueryWatch for RegexBudget {
+    fn worked(&self, _samples: usize) -> Result<(), SeriesError> {
+        Ok(())
+    }
+
+    fn holds(&self, bytes: isize) -> Result<(), SeriesError> {
+        let held = self.0.fetch_add(bytes, Ordering::Relaxed).saturating_add(bytes);
+        if held > SAVED_RULE_PROMQL_REGEX_BYTES_MAX { Err(SeriesError::Stopped(TOO_LARGE.to_owned())) } else { Ok(()) }
     }
 }
