@@ -69,6 +69,14 @@ fn check(args: &CheckArgs) -> Result<CheckedFiles, Failure> {
         collector::read_ingestion_rules(path).map_err(|error| Failure::invalid(error.to_string()))?;
         text.push_str(&format!("ingestion rules are valid: {}\n", path.display()));
     }
+    if let Some(mut folder) = loaded.config.collector.dashboards.settings() {
+        folder.reload();
+        let (dashboards, problems) = folder.report();
+        if !problems.is_empty() {
+            return Err(Failure::invalid(format!("the dashboards have errors:\n{}", problems.join("\n"))));
+        }
+        text.push_str(&format!("valid dashboards: {dashboards}\n"));
+    }
     let rules = &loaded.config.collector.rules;
     text.extend(rules.warnings(&credentials.auth).iter().map(|warning| format!("warning: {warning}\n")));
     let report = collector::check_rules(&rules.files);

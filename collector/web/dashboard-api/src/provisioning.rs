@@ -1,0 +1,146 @@
+//! Reads dashboards from the YAML files of a folder.
+//!
+//! Always true: a file with an error affects no other file, and its last valid version stays in effect.
+//!
+//! Start at [`DashboardFolder::reload`].
+
+use crate::dashboard::Dashboard;
+use crate::file::InvalidDashboard;
+use crate::limits::{FILE_BYTES_MAX, PROVISIONED_FILES_MAX};
+use basics::TenantName;
+use std::collections::BTreeMap;
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
+
+/// A folder of dashboards, as it was when it was last read.
+pub struct DashboardFolder {
+    path: PathBuf,
+    pub(crate) tenant: TenantName,
+    /// By file name.
+    files: BTreeMap<String, ProvisionedFile>,
+    /// Why some or all files are not read.
+    problem: Option<String>,
+}
+
+#[derive(Default)]
+struct ProvisionedFile {
+    /// A hash of its text; `None` if it cannot be read.
+    version: Option<u64>,
+    last_valid: Option<Dashboard>,
+    problems: Vec<String>,
+}
+
+/// The dashboards of a folder.
+#[derive(Debug, Default)]
+pub(crate) struct Provisioned {
+    /// By the name of the dashboard, each with the name of its file.
+    pub(crate) dashboards: BTreeMap<String, (String, Dashboard)>,
+    pub(crate) problems: Vec<String>,
+}
+
+impl DashboardFolder {
+    /// Describes the folder that provisions a tenant's dashboards. Nothing is read yet.
+    pub fn new(path: PathBuf, tenant: TenantName) -> DashboardFolder {
+        DashboardFolder { path, tenant, files: BTreeMap::new(), problem: None }
+    }
+
+    /// Reads the files again, and returns whether anything has changed. Blocks for the disk.
+    pub fn reload(&mut self) -> bool {
+        let previous_problem = self.problem.take();
+        let mut names = match file_names(&self.path) {
+            Ok(names) => names,
+            Err(error) => {
+                self.problem = Some(format!("cannot list the folder of collector.dashboards.folder: {error}"));
+                return self.problem != previous_problem;
+            }
+        };
+        if names.len() > PROVISIONED_FILES_MAX {
+            names.truncate(PROVISIONED_FILES_MAX);
+            self.problem =
+                Some(format!("only the first {PROVISIONED_FILES_MAX} dashboard files are read; remove some"));
+        }
+        let mut has_changed = self.problem != previous_problem || !self.files.keys().eq(&names);
+        self.files.retain(|name, _| names.contains(name));
+        for name in names {
+            let text = read_text(&name, &self.path.join(&name));
+            has_changed |= self.files.entry(name.clone()).or_default().update(&name, text);
+        }
+        has_changed
+    }
+
+    /// The number of valid dashboards, and all errors.
+    pub fn report(&self) -> (usize, Vec<String>) {
+        let Provisioned { dashboards, problems } = self.provisioned();
+        (dashboards.len(), problems)
+    }
+
+    pub(crate) fn provisioned(&self) -> Provisioned {
+        let mut all = Provisioned { problems: Vec::from_iter(self.problem.clone()), ..Provisioned::default() };
+        for (file_name, file) in &self.files {
+            all.problems.extend(file.problems.iter().cloned());
+            let Some(dashboard) = &file.last_valid else { continue };
+            let name = &dashboard.name;
+            if let Some((first, _)) = all.dashboards.get(name) {
+                all.problems.push(format!("{file_name}: {first} already has the name {name:?}; rename one of them"));
+            } else {
+                all.dashboards.insert(name.clone(), (file_name.clone(), dashboard.clone()));
+            }
+        }
+        all
+    }
+}
+
+impl ProvisionedFile {
+    /// Parses a text unless it is the previous one. Returns whether anything has changed.
+    fn update(&mut self, name: &str, text: Result<String, InvalidDashboard>) -> bool {
+        let version = text.as_ref().ok().map(|text| xxhash_rust::xxh3::xxh3_64(text.as_bytes()));
+        if version.is_some() && version == self.version {
+            return false;
+        }
+        self.version = version;
+        let previous_problems = std::mem::take(&mut self.problems);
+        match text.and_then(|text| Dashboard::from_yaml(name, &text)) {
+            Ok(dashboard) => self.last_valid = Some(dashboard),
+            Err(invalid) => self.problems = invalid.problems,
+        }
+        version.is_some() || self.problems != previous_problems
+    }
+}
+
+/// Reads and validates one file.
+pub fn read_dashboard_file(path: &Path) -> Result<Dashboard, InvalidDashboard> {
+    let name = path.display().to_string();
+    Dashboard::from_yaml(&name, &read_text(&name, path)?)
+}
+
+/// The YAML files of a folder, sorted. Hidden names are those of editors, and of the versions of a Kubernetes volume.
+fn file_names(folder: &Path) -> io::Result<Vec<String>> {
+    let mut names = Vec::new();
+    for entry in std::fs::read_dir(folder)? {
+        let entry = entry?;
+        let name = entry.file_name().to_string_lossy().into_owned();
+        let is_yaml = name.ends_with(".yaml") || name.ends_with(".yml");
+        // Opening a pipe would block. A file that cannot be examined is kept, so that it is reported.
+        let is_file = entry.path().metadata().map_or(true, |metadata| metadata.is_file());
+        if is_yaml && is_file && !name.starts_with('.') {
+            names.push(name);
+        }
+    }
+    names.sort();
+    Ok(names)
+}
+
+/// `name` stands for the file in an error, which callers of the API may see.
+fn read_text(name: &str, path: &Path) -> Result<String, InvalidDashboard> {
+    let mut text = String::new();
+    let file = std::fs::File::open(path);
+    let problem = match file.and_then(|file| file.take(FILE_BYTES_MAX as u64 + 1).read_to_string(&mut text)) {
+        Ok(length) if length <= FILE_BYTES_MAX => return Ok(text),
+        Ok(_) => format!("{name}: the file is larger than {FILE_BYTES_MAX} bytes; split the dashboard"),
+        Err(error) => format!("{name}: cannot read the file: {error}"),
+    };
+    Err(InvalidDashboard { problems: vec![problem] })
+}
+
+#[cfg(test)]
+mod tests;

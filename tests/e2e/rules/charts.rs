@@ -1,0 +1,96 @@
+//! What users make of a chart: a panel of a dashboard, and a saved rule.
+
+use super::silences::{call, command, each, plan, read, wait_for};
+use super::{send, send_errors};
+use serde_json::{Value, json};
+use std::fs;
+use std::process::Command;
+use std::time::Duration;
+use testkit::DEADLINE;
+use testkit::http_client::{HttpConnection, percent_encoded};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
+
+const ORDERS: &str = "name: Orders
+panels:
+  - { title: Gifts, language: logs, kind: table, query: 'level>=error order.type:gift | stats count() by service' }
+  - { title: Patterns, language: logs, kind: patterns }
+";
+
+fn names(process: &OutriggerProcess) -> Value {
+    each(&read(process.web, "/api/v1/dashboards")["dashboards"], |dashboard| {
+        dashboard["name"].as_str().unwrap().to_owned()
+    })
+}
+
+#[test]
+fn a_dashboard_is_applied_provisioned_exported_and_kept_across_a_kill() {
+    let dir = tempfile::tempdir().unwrap();
+    let folder = dir.path().join("provisioned");
+    fs::create_dir(&folder).unwrap();
+    let collector_yaml = format!("  dashboards: {}\n", json!({ "folder": folder }));
+    let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) }.with_fast_timers();
+    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+    let file = dir.path().join("orders.yaml");
+    fs::write(&file, ORDERS).unwrap();
+    assert_eq!(command(&process, &["dashboards", "apply", file.to_str().unwrap()]), "Orders: created");
+    fs::write(folder.join("broken.yaml"), "name: [").unwrap();
+    fs::write(folder.join("team.yaml"), "name: Team").unwrap();
+    wait_for(&json!(["Orders", "Team"]), || names(&process));
+    assert!(read(process.web, "/api/v1/dashboards")["problems"][0].as_str().unwrap().starts_with("broken.yaml:"));
+
+    // The translated query counts what the search counts.
+    send_errors(&process, &["gift", "Gift_card", "gifts", "book"].map(|kind| (kind, Duration::from_secs(5))));
+    let exported: Value =
+        serde_json::from_str(&command(&process, &["dashboards", "export", "Orders", "--format", "grafana"])).unwrap();
+    assert_eq!(exported["panels"][1]["type"], "text");
+    let logql = exported["panels"][0]["targets"][0]["expr"].as_str().unwrap().replace("$__range", "1h");
+    let translated = format!("/loki/api/v1/query?query={}", percent_encoded(&logql));
+    wait_for(&json!("2"), || read(process.web, &translated)["data"]["result"][0]["value"][1].clone());
+    let search = format!("/api/v1/logs/query?q={}", percent_encoded("level>=error order.type:gift | stats count()"));
+    assert_eq!(read(process.web, &search)["rows"], json!([[2]]));
+
+    // Only a request that accepts an older result gets one.
+    let shared = || {
+        let mut connection = HttpConnection::connect(process.web, DEADLINE).unwrap();
+        connection.request("GET", &search, &[("x-outrigger-max-age", "60")], &[]).unwrap().json().unwrap()
+    };
+    let first = shared();
+    send_errors(&process, &[("gift", Duration::from_secs(5))]);
+    wait_for(&json!([[3]]), || read(process.web, &search)["rows"].clone());
+    assert_eq!(shared(), first);
+
+    process.kill().unwrap();
+    let checked = Command::new(binary_path()).args(["data", "check"]).arg(&plan.data_dir).output().unwrap();
+    assert!(String::from_utf8_lossy(&checked.stdout).contains("dashboards: intact; entries: 1\n"), "{checked:?}");
+    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+    assert!(command(&process, &["dashboards", "show", "Orders"]).contains("order.type:gift"));
+    command(&process, &["dashboards", "delete", "Orders"]);
+    wait_for(&json!(["Team"]), || names(&process));
+}
+
+#[test]
+fn saved_rules_fire_on_promql_and_on_a_statistic_with_a_bounded_number_of_alerts() {
+    let dir = tempfile::tempdir().unwrap();
+    let process = OutriggerProcess::start_accepting(&plan(dir.path(), json!({})), DEADLINE).unwrap();
+    send(&process, 3);
+    let kinds: Vec<String> = (10..25).map(|number| format!("type{number}")).collect();
+    send_errors(&process, &kinds.iter().map(|kind| (kind.as_str(), Duration::from_secs(5))).collect::<Vec<_>>());
+    let rules = [
+        json!({ "name": "Long", "signal": "metrics", "q": "queue_length", "above": 5 }),
+        json!({ "name": "Short", "signal": "metrics", "q": "queue_length / 10", "below": 0.5, "unit": "ratio", "environment": "qa" }),
+        json!({ "name": "Types", "signal": "logs", "q": "* | stats count() by order.type", "above": 0 }),
+    ];
+    for rule in &rules {
+        let (status, response) = call(process.web, None, "/api/v1/rules/saved/add", rule);
+        assert_eq!(status, 200, "{response}");
+    }
+    let mut want: Vec<String> =
+        kinds.iter().take(10).map(|kind| format!("{kind}: The value is 1, above the threshold of 0")).collect();
+    want.insert(0, "qa: The value is 30%, below the threshold of 50%".to_owned());
+    wait_for(&json!(want), || {
+        each(&read(process.web, "/api/v1/alerts")["data"]["alerts"], |alert| {
+            let subject = alert["labels"]["order_type"].as_str().or(alert["labels"]["environment"].as_str());
+            format!("{}: {}", subject.unwrap_or_default(), alert["annotations"]["summary"].as_str().unwrap_or_default())
+        })
+    });
+}
