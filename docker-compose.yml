@@ -28,8 +28,8 @@
 #     export OTEL_EXPORTER_OTLP_HEADERS="authorization=Bearer%20$(cat secrets/fleet.token)"
 #
 # A single shared token is only for trying it out. Otherwise give each caller its own, with only the scopes it needs.
-# An edit of secrets/hashes/tokens.yaml or docker/ingestion-rules.yaml takes effect within seconds, and one of the other files in docker/
-# after `docker compose restart`.
+# An edit of secrets/hashes/tokens.yaml, docker/ingestion-rules.yaml or docker/dashboards/ takes effect within seconds, and one of the
+# other files in docker/ after `docker compose restart`.
 # Ports are opened on the loopback of this machine only. Before opening others, read docs/operations/security.md on TLS.
 # `cargo xtask test compose` checks this file against the program. `cargo xtask test containers` starts it, but has never been run.
 x-logging: &logging

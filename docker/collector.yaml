@@ -10,6 +10,7 @@ collector:
   # The labels that dashboards made for OpenTelemetry filter by.
   metrics: { resource_labels: [service.name, service.namespace, deployment.environment.name] }
   ingestion_rules: /etc/outrigger/ingestion-rules.yaml
+  dashboards: { folder: /etc/outrigger/dashboards }
   # To scrape exporters, put a prometheus.yml into this folder.
   # scrape: { files: [/etc/outrigger/prometheus.yml] }
   # To receive syslog, also publish this port in docker-compose.yml.

@@ -27,6 +27,10 @@ collector:
   # This one drops the spans of probes. SDKs write user_agent.original, and Envoy writes user_agent.
   #   - { name: probes, signal: traces, query: 'user_agent.original:kube-probe* OR user_agent:kube-probe*', steps: [drop] }
   ingestionRules: []
+  # Read-only dashboards, each as `outrigger dashboards export` prints it; see docs/dashboards.md. Pods reload them without a restart.
+  #   - { name: Errors, panels: [{ title: Error logs, language: logs, kind: volume, query: level>=error }] }
+  dashboards: []
+  # For example, an SLO with burn-rate alerts (docs/slos.md): { collector: { slos: [{ service: checkout, objective: 99.9 }] } }
   config: {}
 
 # Several collectors that store in your ClickHouse. Their volumes hold only the write-ahead log, so 20Gi are enough.

@@ -147,6 +147,8 @@ mod suite_compose {
             let config = config.replace("/var/lib/outrigger", &dir.path().display().to_string());
             let rules = repository().join("docker/ingestion-rules.yaml");
             let config = config.replace("/etc/outrigger/ingestion-rules.yaml", &rules.display().to_string());
+            let dashboards = repository().join("docker/dashboards/");
+            let config = config.replace("/etc/outrigger/dashboards", &dashboards.display().to_string());
             let path = dir.path().join("outrigger.yaml");
             fs::write(&path, config).unwrap();
             let checked = Command::new(binary_path()).args(["check", "--config"]).arg(&path).output().unwrap();

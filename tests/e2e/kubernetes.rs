@@ -65,6 +65,8 @@ fn check_with_files(name: &str, text: &str, files: &Value) {
     let here = dir.path().display().to_string();
     let path = dir.path().join("outrigger.yaml");
     let local = text.replace("/run/secrets", &here).replace("/var/lib/outrigger", &here);
+    let dashboards = repository().join("docker/dashboards/");
+    let local = local.replace("/etc/outrigger-dashboards", &dashboards.display().to_string());
     fs::write(&path, local.replace("/etc/outrigger", &here)).unwrap();
     for (name, text) in files.as_object().into_iter().flatten() {
         fs::write(dir.path().join(name), text.as_str().unwrap()).unwrap();
@@ -113,6 +115,11 @@ mod suite_kubernetes {
         let with_rules = yaml(configurations(&full)["collector.yaml"].as_str().unwrap());
         assert_eq!(with_rules["collector"]["ingestion_rules"], "/etc/outrigger/ingestion-rules.yaml");
         assert!(one(&full, &["ConfigMap"], "check-collector")["data"]["ingestion-rules.yaml"].is_string());
+        assert_eq!(with_rules["collector"]["dashboards"]["folder"], "/etc/outrigger-dashboards");
+        for name in ["outrigger-dashboards", "check-dashboards"] {
+            let dashboard = yaml(one(&full, &["ConfigMap"], name)["data"]["dashboard-1.yaml"].as_str().unwrap());
+            assert_eq!(dashboard["panels"][0]["query"], "level>=error");
+        }
 
         let kinds: Vec<&Value> = least.iter().map(|object| &object["kind"]).collect();
         assert_eq!(kinds, ["ConfigMap", "Service", "StatefulSet", "ConfigMap", "Job"]);

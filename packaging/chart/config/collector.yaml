@@ -13,6 +13,9 @@ collector:
   {{- if .Values.collector.ingestionRules }}
   ingestion_rules: /etc/outrigger/ingestion-rules.yaml
   {{- end }}
+  {{- if .Values.collector.dashboards }}
+  dashboards: { folder: /etc/outrigger-dashboards }
+  {{- end }}
   {{- if .Values.scrape.enabled }}
   scrape:
     files: [/etc/outrigger/scrape.yaml]

@@ -171,6 +171,9 @@ volumeMounts:
   {{- end }}
   - { name: data, mountPath: /var/lib/outrigger }
   - { name: config, mountPath: /etc/outrigger, readOnly: true }
+  {{- if .own.dashboards }}
+  - { name: dashboards, mountPath: /etc/outrigger-dashboards, readOnly: true }
+  {{- end }}
   - { name: tokens, mountPath: /run/secrets, readOnly: true }
 {{- end }}
 

@@ -55,5 +55,9 @@ spec:
         - name: clickhouse
           secret: { secretName: {{ $.Values.clickhouse.existingSecret }} }
         {{- end }}
+        {{- if $own.dashboards }}
+        - name: dashboards
+          configMap: { name: check-dashboards }
+        {{- end }}
 {{- end }}
 {{- end }}

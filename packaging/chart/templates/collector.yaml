@@ -44,6 +44,10 @@ spec:
         - name: clickhouse
           secret: { secretName: {{ $clickhouse.existingSecret }} }
         {{- end }}
+        {{- if .Values.collector.dashboards }}
+        - name: dashboards
+          configMap: { name: outrigger-dashboards }
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -13,6 +13,8 @@ collector:
         - parse: 'regex /^(?<time>\S+ \S+) (?<level>\d) (?<message>.*)/'
         - level: { map: { 1: error, 3: info } }
         - keep: 10%
+  dashboards:
+    - { name: Errors, panels: [{ title: Error logs, language: logs, kind: volume, query: level>=error, width: 12 }] }
   config: { collector: { mask: { presets: [tokens, passwords] } } }
   env: [{ name: AWS_REGION, value: ap-northeast-2 }]
   podAnnotations: { sidecar.istio.io/inject: "false" }
