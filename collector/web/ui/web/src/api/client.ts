@@ -18,6 +18,15 @@ export const environment = computed(() => (environmentParam.value === ALL_ENVIRO
 const ENVIRONMENT_HEADER = 'x-outrigger-environment';
 /** The headers of a request that is about all environments, whichever is selected. */
 export const UNLIMITED = { [ENVIRONMENT_HEADER]: '' };
+/**
+ * While it is set, queries accept a result that the server has computed for another tab, if that is younger than this
+ * time in milliseconds since 1970.
+ */
+export const sharedSince = signal<number | null>(null);
+/** Makes further queries refuse the results that have been shared so far, which may be partial or old. */
+export function refuseSharedResults(): void {
+  if (sharedSince.peek() !== null) sharedSince.value = Date.now();
+}
 /** Set once the server refuses a request for want of a session; the frame then shows the sign-in. */
 export const wantsSignIn = signal(false);
 
@@ -26,7 +35,7 @@ export class ApiError extends Error {
   constructor(
     readonly status: number,
     message: string,
-    readonly details: { parameter?: string; start?: number; end?: number; suggestion?: string } = {},
+    readonly details: { code?: string; parameter?: string; start?: number; end?: number; suggestion?: string } = {},
   ) {
     super(message);
   }
@@ -104,6 +113,8 @@ export async function fetchForTenant(path: string, init: RequestInit = {}): Prom
     while (hold && !environmentParam.peek()) await hold;
     if (environment.peek()) headers.set(ENVIRONMENT_HEADER, encodeURIComponent(environment.peek()));
   }
+  const since = sharedSince.peek();
+  if (since !== null) headers.set('x-outrigger-max-age', String(Math.floor((Date.now() - since) / 1000)));
   if (tenant.value) headers.set('x-scope-orgid', encodeURIComponent(tenant.value));
   return fetch(withPrefix(path), { ...init, headers, credentials: 'same-origin' });
 }
@@ -127,8 +138,9 @@ async function refusal(response: Response): Promise<ApiError> {
   try {
     const { error } = JSON.parse(text) as Schemas['Error'] | { error: string };
     if (typeof error === 'string') return ofPrometheus(response.status, error);
-    const { message, parameter, span, suggestion } = error;
+    const { code, message, parameter, span, suggestion } = error;
     return new ApiError(response.status, message, {
+      code,
       ...(parameter ? { parameter } : {}),
       ...(span ? { start: span.start ?? 0, end: span.end ?? 0 } : {}),
       ...(suggestion ? { suggestion } : {}),

@@ -1,16 +1,40 @@
-// "Pin" and "Create alert" for any chart or table.
-import type { ChartDescription } from '../lib/panels';
-import { CreateAlert } from './create-alert';
+// "Pin" and "Create alert" for any chart or table. Their dialogs are loaded when they are first opened.
+import { useState } from 'preact/hooks';
+import { isFile } from '../frame/file';
+import { useLoad } from '../frame/load';
+import { texts } from '../frame/texts';
+import type { ChartDescription, Kind } from '../lib/panels';
+import { CreateChartAlert } from './create-alert';
+
+const text = texts({
+  en: { pin: 'Pin', pinning: (title: string) => `Pin “${title}” to a dashboard` },
+  ko: { pin: '고정', pinning: (title: string) => `“${title}” 항목을 대시보드에 고정` },
+});
 
 export interface ChartActionsProps extends ChartDescription {
-  /** Becomes the label `service` of an alert. */
+  /** Becomes the label `service` of an alert. By default it is the one service that a search is limited to. */
   service?: string | undefined;
+  /** What else the page shows for the same query. The user chooses which of them is pinned. */
+  otherKinds?: Kind[] | undefined;
 }
 
-export function ChartActions({ language, query, title, service = '' }: ChartActionsProps) {
+export function ChartActions({ service, otherKinds = [], ...chart }: ChartActionsProps) {
+  const [isOpen, setOpen] = useState(false);
+  const dialog = useLoad(isOpen ? 'pin' : null, () => import('./pin-dialog')).value;
+  if (isFile) return null;
   return (
     <span class="chart-actions">
-      {language !== 'promql' && <CreateAlert signal={language} q={query} name={title} service={service} />}
+      <button
+        type="button"
+        class="act tell-me"
+        aria-haspopup="dialog"
+        title={text().pinning(chart.title)}
+        onClick={() => setOpen(true)}
+      >
+        {text().pin}
+      </button>
+      {isOpen && dialog && <dialog.PinDialog chart={chart} otherKinds={otherKinds} close={() => setOpen(false)} />}
+      <CreateChartAlert chart={chart} service={service} />
     </span>
   );
 }

@@ -1,18 +1,20 @@
 // What pipes make of log records or spans: a table, or records again. Figures over time are drawn as lines, others as bars in the table.
 import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
+import { refuseSharedResults } from '../api/client';
 import { bytes, count, duration, short } from '../frame/figures';
-import { useLoad } from '../frame/load';
+import { useLoad, usePatientLoad } from '../frame/load';
 import { toMoments, type Range } from '../frame/range';
-import { hrefWith } from '../frame/router';
+import { hrefWith, type Changes } from '../frame/router';
 import { plural, texts } from '../frame/texts';
 import { dateTime } from '../frame/time';
 import type { Signal } from '../lib/compare-link';
 import { table, type Query } from '../lib/counts';
 import { saveCsv } from '../lib/csv';
+import { ChartActions } from './chart-actions';
 import { bodyText } from './message';
 import { PartialNotice, ErrorNotice, SampledNotice } from './error-notice';
-import { amountOf, curvesOf, groupingOf, orderOf, recordsOf, sortedBy, type Curves } from '../lib/statistics';
+import { amountOf, curvesOf, groupingOf, orderOf, recordsOf, sortedBy, spanning, type Curves } from '../lib/statistics';
 import './table.css';
 
 const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z$/;
@@ -24,6 +26,7 @@ const NONE: never[] = [];
 const text = texts({
   en: {
     rows: (count: string) => plural(count, 'row'),
+    noRows: 'No data in this range.',
     moreRows: 'There are more rows; narrow the query or add a limit.',
     approximate:
       'Approximate: percentiles and distinct counts are within 1% for the records read, and top may lack rare values. Choose a shorter range for exact figures.',
@@ -37,6 +40,7 @@ const text = texts({
   },
   ko: {
     rows: (count: string) => `${count}행`,
+    noRows: '이 범위에는 데이터가 없습니다.',
     moreRows: '행이 더 있습니다. 쿼리 조건을 좁히거나 limit을 추가하세요.',
     approximate:
       '근삿값입니다. 백분위수와 고유값 수의 오차는 읽은 레코드 기준으로 1% 이내이며, top에는 드문 값이 빠질 수 있습니다. 정확한 값을 보려면 구간을 줄이세요.',
@@ -56,14 +60,29 @@ export interface Piped {
   of: string;
   /** Shows the response of pipes that return records. */
   list: (records: unknown[]) => ComponentChildren;
+  /** Set on a dashboard, which shows either the chart or the table, and no actions. */
+  panel?: PanelView;
 }
 
-export function Table({ source, query, of, list }: Piped) {
+export interface PanelView {
+  /** The height of the chart in pixels; undefined for the table. */
+  chartHigh: number | undefined;
+  /** The column that is drawn. */
+  column: string | undefined;
+  /** The address of the query's own page, with some changes. */
+  hrefWith: (changes: Changes) => string;
+}
+
+export function Table({ source, query, of, list, panel }: Piped) {
   const { q } = query;
-  const { value, error, again, isLate } = useLoad(`table ${of}`, async (signal) => ({
+  const { value, error, again, isLate } = usePatientLoad(`table ${of}`, async (signal) => ({
     q,
     response: await table(source, query, signal, groupingOf(q) ? ROWS_MAX : undefined),
   }));
+  const retry = () => {
+    refuseSharedResults();
+    again();
+  };
   if (error)
     return (
       <section>
@@ -85,6 +104,8 @@ export function Table({ source, query, of, list }: Piped) {
       {response.sampled && <SampledNotice />}
       {'rows' in response ? (
         <Rows
+          source={source}
+          panel={panel}
           q={value.q}
           range={query.range}
           columns={response.columns}
@@ -95,12 +116,17 @@ export function Table({ source, query, of, list }: Piped) {
         </Rows>
       ) : (
         <>
-          <div class="bar">{status}</div>
+          {!panel && (
+            <div class="bar">
+              {status}
+              <ChartActions language={source} query={value.q} kind="table" otherKinds={['volume']} title={value.q} />
+            </div>
+          )}
           {list(response.records)}
         </>
       )}
       {response.cut_short ? (
-        <PartialNotice reason={response.cut_short} onward={again} />
+        <PartialNotice reason={response.cut_short} onward={retry} />
       ) : (
         'has_more' in response && response.has_more && <p class="cut">{text().moreRows}</p>
       )}
@@ -109,6 +135,8 @@ export function Table({ source, query, of, list }: Piped) {
 }
 
 function Rows({
+  source,
+  panel,
   q,
   range,
   columns,
@@ -116,6 +144,8 @@ function Rows({
   isWhole,
   children,
 }: {
+  source: Signal;
+  panel: PanelView | undefined;
   q: string;
   range: Range;
   columns: string[];
@@ -124,7 +154,8 @@ function Rows({
   children: ComponentChildren;
 }) {
   const [shown, setShown] = useState(SHOWN);
-  const [wanted, setWanted] = useState('');
+  const [wanted, setWanted] = useState(panel?.column ?? '');
+  const linkWith = panel?.hrefWith ?? hrefWith;
   const grouping = useMemo(() => groupingOf(q), [q]);
   const groups = grouping?.groups.length ?? 0;
   const units = useMemo(
@@ -141,43 +172,75 @@ function Rows({
     isWhole &&
     /^(?:count|rate)\b/.test(columns[drawn] ?? '') &&
     !/\|\s*(?:where|limit)\b/i.test(q.slice(grouping?.before.length));
-  const curves = useMemo(
-    () => (grouping && drawn >= 0 ? curvesOf(grouping, rows, drawn, isCount ? 0 : null) : undefined),
-    [rows, drawn],
-  );
+  const curves = useMemo(() => {
+    const ofColumn = (column: number) =>
+      grouping && column >= 0 ? curvesOf(grouping, rows, column, isCount && column === drawn ? 0 : null) : undefined;
+    const found = ofColumn(drawn);
+    if (!found || !panel) return found;
+    // A panel has no buttons to choose a column, so it draws all that fit one scale, unless lines are groups.
+    const drawsAll = !panel.column && groups === 1;
+    const alike = columns.flatMap((name, column) =>
+      drawsAll && units[column] === units[drawn]
+        ? (ofColumn(column)?.lines.map((line) => ({ ...line, name })) ?? [])
+        : [],
+    );
+    return spanning(drawsAll ? { ...found, lines: alike } : found, range);
+  }, [rows, drawn]);
   const most =
     curves || drawn < 0 ? 0 : rows.reduce((high, row) => Math.max(high, amountOf(row[drawn])?.value ?? 0), 0);
   const toRecords = (row: unknown[]) => {
     const found = grouping && recordsOf(grouping, row, range);
-    return found && hrefWith({ q: found.q, ...(found.time && toMoments(found.time.start, found.time.end)) });
+    return found && linkWith({ q: found.q, ...(found.time && toMoments(found.time.start, found.time.end)) });
   };
+  const lines = curves && (
+    <Lines
+      curves={curves}
+      name={columns[drawn] ?? ''}
+      figure={FIGURES[units[drawn] ?? 'number']}
+      high={panel?.chartHigh ?? 220}
+    />
+  );
+  if (panel && rows.length === 0) return <p class="remark">{text().noRows}</p>;
+  if (panel?.chartHigh && lines) return lines;
+  // The steps of time that a short range lacks are there in a longer one.
+  const hasSteps = grouping?.groups.some((group) => 'step' in group);
   return (
     <>
-      <div class="bar">
-        {children}
-        {figures.length > 1 &&
-          figures.map((column) => (
-            <button
-              key={column}
-              type="button"
-              aria-pressed={column === columns[drawn]}
-              onClick={() => setWanted(column)}
-            >
-              {text().draw(column)}
-            </button>
-          ))}
-        <button type="button" onClick={() => saveCsv('table.csv', [columns, ...rows])}>
-          {text().exports}
-        </button>
-      </div>
-      {curves && <Lines curves={curves} name={columns[drawn] ?? ''} figure={FIGURES[units[drawn] ?? 'number']} />}
+      {!panel && (
+        <div class="bar">
+          {children}
+          {figures.length > 1 &&
+            figures.map((column) => (
+              <button
+                key={column}
+                type="button"
+                aria-pressed={column === columns[drawn]}
+                onClick={() => setWanted(column)}
+              >
+                {text().draw(column)}
+              </button>
+            ))}
+          <button type="button" onClick={() => saveCsv('table.csv', [columns, ...rows])}>
+            {text().exports}
+          </button>
+          <ChartActions
+            language={source}
+            query={q}
+            kind={hasSteps ? 'chart' : 'table'}
+            otherKinds={['table', 'volume']}
+            columns={figures.length > 1 ? columns.slice(drawn, drawn + 1) : undefined}
+            title={q}
+          />
+        </div>
+      )}
+      {!panel && lines}
       <div class="table">
         <table>
           <thead>
             <tr>
               {columns.map((column, index) => {
                 const order = orderOf(q, column);
-                const next = hrefWith({
+                const next = linkWith({
                   q: sortedBy(q, column, order ? order === 'ascending' : Boolean(units[index])),
                 });
                 return (
@@ -223,7 +286,17 @@ function Rows({
 }
 
 /** The code that draws is loaded with the first chart. */
-function Lines({ curves, name, figure }: { curves: Curves; name: string; figure: (value: number) => string }) {
+function Lines({
+  curves,
+  name,
+  figure,
+  high,
+}: {
+  curves: Curves;
+  name: string;
+  figure: (value: number) => string;
+  high: number;
+}) {
   const drawing = useLoad('chart', () => import('./chart')).value;
   const [chosen, choose] = useState<number | null>(null);
   if (!drawing) return <div class="chart-to-come" />;
@@ -236,7 +309,7 @@ function Lines({ curves, name, figure }: { curves: Curves; name: string; figure:
         made={NONE}
         chosen={chosen}
         figure={figure}
-        high={220}
+        high={high}
       />
       <ul class="legend">
         {curves.lines.map((line, index) => (

@@ -110,3 +110,12 @@ export function useLoad<T>(key: string | null | undefined, load: (signal: AbortS
     },
   };
 }
+
+/** Like {@link useLoad}, but an automatic refresh does not abort a request. Otherwise a slow one would never finish. */
+export function usePatientLoad<T>(key: string | null, load: (signal: AbortSignal) => Promise<T>): Loaded<T> {
+  const latest = useRef({ key, isLoading: false });
+  const kept = latest.current.isLoading && isAutoRefresh() ? latest.current.key : key;
+  const loaded = useLoad(kept, load);
+  latest.current = { key: kept, isLoading: loaded.isLoading };
+  return loaded;
+}

@@ -1,7 +1,8 @@
 // The range of time that a page is about: a distance back from now, or two moments. It stands in the address as `since`, or
 // as `start` and `end`, and applies to all requests of a page.
-import { effect, signal } from '@preact/signals';
+import { computed, effect, signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
+import { sharedSince } from '../api/client';
 import { isFile, present } from './file';
 import { change, param, path, place, type Changes } from './router';
 
@@ -21,6 +22,18 @@ const AUTO_REFRESH_MS = 30_000;
 /** The address at which `now` last moved by itself; null after a refresh by the user. */
 let refreshedAt: object | null = null;
 
+/**
+ * On a dashboard, a range that ends now ends at the next multiple of the refresh interval. All tabs then send equal
+ * requests, which share one result on the server.
+ */
+const isAligned = computed(() => /^\/dashboard(?:\/|$)/.test(path.value));
+const alignedEnd = (time: number) => Math.ceil(time / AUTO_REFRESH_MS) * AUTO_REFRESH_MS;
+
+/** The part of a range that was over when its interval began. Equal for all tabs, and never in the future. */
+export function settled(within: Range): Range {
+  return isAligned.value && since() ? { start: within.start, end: within.end - AUTO_REFRESH_MS } : within;
+}
+
 export function refresh(): void {
   refreshedAt = null;
   now.value = present();
@@ -36,7 +49,8 @@ export function useAutoRefresh({ isLoading }: { isLoading: boolean }): void {
     if (isPaused) return undefined;
     const timer = setInterval(() => {
       const isInUse = document.querySelector('dialog[open]') || getSelection()?.isCollapsed === false;
-      if (document.hidden || isInUse || present() - now.peek() < AUTO_REFRESH_MS) return;
+      const due = isAligned.peek() ? alignedEnd(now.peek()) : now.peek() + AUTO_REFRESH_MS;
+      if (document.hidden || isInUse || present() <= due) return;
       refreshedAt = place.peek();
       now.value = present();
     }, 2000);
@@ -46,6 +60,7 @@ export function useAutoRefresh({ isLoading }: { isLoading: boolean }): void {
 
 // Navigating to another page refreshes the range.
 effect(() => {
+  sharedSince.value = isAligned.value ? 0 : null;
   if (path.value) refresh();
 });
 
@@ -64,7 +79,8 @@ export function since(): string | null {
 
 export function range(): Range {
   const back = since();
-  if (back) return { start: now.value - (distance(back) ?? 36e5), end: now.value };
+  const newest = isAligned.value ? alignedEnd(now.value) : now.value;
+  if (back) return { start: newest - (distance(back) ?? 36e5), end: newest };
   const end = moment(param('end')) ?? now.value;
   return { start: Math.min(moment(param('start')) ?? end - 36e5, end - 1), end };
 }

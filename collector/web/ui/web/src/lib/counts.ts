@@ -1,9 +1,11 @@
 // What is counted over the matches of a query: bars over time, tables, the values of a field, and the fields.
 import { get, type Params } from '../api/client';
-import type { Range } from '../frame/range';
+import { rangeParams, type Range } from '../frame/range';
+import { zone } from '../frame/time';
 import type { Signal } from './compare-link';
 import { within } from './request-series';
-import { width, type Bar } from './scale';
+import { width, widthMs, type Bar } from './scale';
+import { tableOfSpans } from './spans';
 
 export interface Query {
   q: string;
@@ -30,6 +32,35 @@ export async function histogram(query: Query, signal: AbortSignal): Promise<Coun
     warnings: levels.warn ?? 0,
   }));
   return { bars, interval: response.interval_ms, matched: response.matched, cutShort: response.cut_short };
+}
+
+/** Spans over time, those that failed below the line. `total` is null if not all were counted. */
+export async function spansOverTime(
+  q: string,
+  range: Range,
+  signal: AbortSignal,
+): Promise<{ bars: Bar[]; interval: number; total: number | null; cutShort: string | null }> {
+  const step = width(range);
+  const response = await tableOfSpans(
+    { q: `${q || '*'} | stats count() as n by status, ${step}`, ...rangeParams(range), tz: zone() },
+    signal,
+  );
+  const [time, status, n] = ['time', 'status', 'n'].map((name) => response.columns.indexOf(name)) as [
+    number,
+    number,
+    number,
+  ];
+  const bars = new Map<number, Bar>();
+  for (const row of response.rows as unknown[][]) {
+    const start = Date.parse(String(row[time]));
+    const bar = bars.get(start) ?? { start, all: 0, errors: 0, warnings: 0 };
+    bar.all += Number(row[n]);
+    if (row[status] === 'error') bar.errors += Number(row[n]);
+    bars.set(start, bar);
+  }
+  const sorted = [...bars.values()].sort((a, b) => a.start - b.start);
+  const total = response.cut_short ? null : sorted.reduce((sum, { all }) => sum + all, 0);
+  return { bars: sorted, interval: widthMs(step), total, cutShort: response.cut_short };
 }
 
 /** A table made by pipes, or records that came through them. */

@@ -9,9 +9,12 @@ function field(value: unknown): string {
 
 export const csvOf = (rows: unknown[][]) => rows.map((row) => `${row.map(field).join(',')}\r\n`).join('');
 
-export function saveCsv(name: string, rows: unknown[][]): void {
+export const saveCsv = (name: string, rows: unknown[][]) => saveFile(name, csvOf(rows), 'text/csv');
+
+/** Lets the browser save a text as a file of this media type. */
+export function saveFile(name: string, content: string, type: string): void {
   const link = document.createElement('a');
-  link.href = URL.createObjectURL(new Blob([csvOf(rows)], { type: 'text/csv' }));
+  link.href = URL.createObjectURL(new Blob([content], { type }));
   link.download = name;
   link.click();
   URL.revokeObjectURL(link.href);

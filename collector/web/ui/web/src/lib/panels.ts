@@ -1,4 +1,7 @@
 // A chart or a table as a description, from which a dashboard draws it again and an alerting rule is made.
+import type { Schemas } from '../api/client';
+import type { Changes } from '../frame/router';
+import { pipes } from './query-syntax';
 
 /** PromQL, or a search of log records or of spans. */
 export type Language = 'promql' | 'logs' | 'spans';
@@ -38,6 +41,58 @@ export interface ChartDescription {
   overlays?: Overlay[] | undefined;
   /** Of `traces`. */
   order?: 'newest' | 'slowest' | undefined;
-  /** Of `records`: the fields that are shown beside the message. */
+  /** The fields that `records` shows beside the message, or the column that the `chart` of a search draws. */
   columns?: string[] | undefined;
+}
+
+export type Panel = Schemas['Panel'];
+
+/** The longest name of a dashboard, title of a panel, or name of an alert. */
+export const NAME_MAX = 100;
+const OVERLAYS_MAX = 7;
+const COLUMNS_MAX = 16;
+
+/** A text as a name that the server accepts: one line, and not too long. */
+export const asName = (text: string) =>
+  [...text.replace(/[\s\p{Cc}]+/gu, ' ').trim()].slice(0, NAME_MAX).join('').trim();
+
+/** The panel that shows a chart as this kind. It has only the keys that apply to the kind. */
+export function panelOf(chart: ChartDescription, kind: Kind): Omit<Panel, 'width' | 'height'> {
+  const { language, title, unit, legend, overlays = [], order, columns = [] } = chart;
+  const isPromql = language === 'promql';
+  const hasSeries = isPromql && kind !== 'heatmap';
+  const keepsPipes = isPromql || kind === 'chart' || kind === 'table';
+  const further = overlays.slice(0, OVERLAYS_MAX).map((overlay) => ({
+    query: overlay.query,
+    legend: asName(overlay.legend ?? ''),
+    dashed: overlay.dashed ?? false,
+  }));
+  return {
+    title: asName(title),
+    language,
+    kind,
+    query: keepsPipes ? chart.query : pipes(chart.query).query,
+    ...(isPromql && unit && { unit }),
+    ...(hasSeries && { legend: asName(legend ?? ''), overlays: further }),
+    ...(kind === 'traces' && order && { order }),
+    ...(!isPromql && (kind === 'records' || kind === 'chart') && { columns: columns.slice(0, COLUMNS_MAX) }),
+  };
+}
+
+/** The page that a panel comes from, and the parameters that show the same there. */
+export function pageOf({ language, kind, query, overlays, order, columns }: Panel): { path: string; params: Changes } {
+  if (language === 'promql') {
+    return {
+      path: '/metrics',
+      params: {
+        q: query,
+        q2: overlays?.[0]?.query,
+        view: kind !== 'heatmap' && query.includes('_bucket') && !query.includes('histogram_') ? 'curves' : null,
+      },
+    };
+  }
+  if (language === 'logs')
+    return { path: '/logs', params: { q: query, columns: kind === 'records' ? columns?.join(' ') : null } };
+  // The Traces page draws its heatmap above the slowest traces.
+  return { path: '/traces', params: { q: query, order: kind === 'heatmap' || order === 'slowest' ? 'slowest' : null } };
 }

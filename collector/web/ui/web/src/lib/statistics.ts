@@ -2,6 +2,7 @@
 import type { Range } from '../frame/range';
 import type { Line } from './lines';
 import { and, condition, tokens } from './query-syntax';
+import { width } from './scale';
 
 /** Lines that are drawn: the highest. */
 export const LINES_MAX = 8;
@@ -43,7 +44,7 @@ export interface Grouping {
 }
 
 /** Splits at an operator that stands outside of quotes and parentheses. */
-function split(text: string, sign: string): string[] {
+export function split(text: string, sign: string): string[] {
   const pieces: string[] = [];
   let [from, depth] = [0, 0];
   for (const { 0: found, index } of text.matchAll(/"(?:\\.|[^"\\])*"?|[(),]/g)) {
@@ -55,7 +56,8 @@ function split(text: string, sign: string): string[] {
   return [...pieces, text.slice(from).trim()];
 }
 
-function stagesOf(q: string): string[] {
+/** The filter of a query, and each of its pipes. */
+export function stagesOf(q: string): string[] {
   const cuts = tokens(q)
     .filter(({ kind, start, end }) => kind === 'operator' && q.slice(start, end) === '|')
     .map(({ start }) => start);
@@ -174,6 +176,33 @@ export function curvesOf(
       values: times.map((time) => values.get(time) ?? absent),
     })),
     left: named.size - highest.length,
+  };
+}
+
+/** The query with wider time buckets if the range would have more than `most` of its own. */
+export function withBucketsFor(q: string, range: Range, most: number): string {
+  const steps = groupingOf(q)?.groups.flatMap((group) => ('step' in group ? [group.step] : [])) ?? [];
+  if (!steps.some((step) => (range.end - range.start) / step > most)) return q;
+  const widened = (stage: string) =>
+    stage.replace(
+      /"(?:\\.|[^"\\])*"|((?:\bby\s|,)\s*)\d[\w.µ]*(?=\s*(?:,|$)|\s+as\s)/gi,
+      (found, before?: string, at = 0) =>
+        before && /\bby\s/i.test(stage.slice(0, at + before.length)) ? before + width(range, most) : found,
+    );
+  return stagesOf(q)
+    .map((stage, index) => (index > 0 && /^stats\b/i.test(stage) ? widened(stage) : stage))
+    .join(' | ');
+}
+
+/** The same lines on a time axis that covers a whole range. */
+export function spanning(curves: Curves, range: Range): Curves {
+  const before = [range.start / 1000].filter((time) => time < (curves.times[0] ?? 0));
+  const after = [range.end / 1000].filter((time) => time > (curves.times.at(-1) ?? 0));
+  const padded = (values: Line['values']) => [...before.map(() => null), ...values, ...after.map(() => null)];
+  return {
+    ...curves,
+    times: [...before, ...curves.times, ...after],
+    lines: curves.lines.map((line) => ({ ...line, values: padded(line.values) })),
   };
 }
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { suggested } from '../../components/create-alert';
+import { suggested } from '../../lib/measures';
 import { runbookOf } from './calls';
-import { alternatives, limitOf } from './limit';
+import { alternatives, limitOf } from '../../lib/limit';
 
 const found = (query: string, signal = 'metrics') => {
   const limit = limitOf({ query, signal });

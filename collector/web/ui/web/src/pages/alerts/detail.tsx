@@ -15,10 +15,10 @@ import { pipes } from '../../lib/query-syntax';
 import { ErrorNotice } from '../../components/error-notice';
 import { toFault, toService } from '../../components/finding-text';
 import { runbookOf, type Alert, type Alerting, type Curves, type Rule } from './calls';
-import { isBeyond, limitOf, writerOf } from './limit';
+import { isBeyond, limitOf, writerOf } from '../../lib/limit';
 import { SilenceAlert, useChange, when } from './silence';
 import { text } from './texts';
-import { Would } from './would';
+import { Would } from '../../components/would';
 
 const NONE: never[] = [];
 const PAGES = { metrics: '/metrics', logql: '/logs', logs: '/logs', spans: '/traces' };
@@ -41,6 +41,7 @@ export function Detail({
     .map(([name, value]) => `${name}=${value}`)
     .join(', ');
   const service = alert?.labels.service ?? alert?.labels.service_name;
+  const { slo } = (alert ?? rule).labels;
   const within = range();
   const found = useLoad(service ? JSON.stringify(within) : null, (signal) => findings(within, signal));
   const fault = found.value?.faults.find((one) => one.service === service && one.until === null);
@@ -91,6 +92,11 @@ export function Detail({
           {rule.query && (
             <li>
               <a href={evidence}>{text().evidence[rule.signal]}</a>
+            </li>
+          )}
+          {slo && (
+            <li>
+              <a href={href('/slos', { id: slo })}>SLO {slo}</a>
             </li>
           )}
           {service && (

@@ -3,14 +3,16 @@ import { useState } from 'preact/hooks';
 import { bytes, count, share, short } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
 import { carried, type Range } from '../../frame/range';
-import { href } from '../../frame/router';
+import { href, named } from '../../frame/router';
 import { Chart, colourAt, DASHES } from '../../components/chart';
+import { ChartActions } from '../../components/chart-actions';
 import { ErrorNotice } from '../../components/error-notice';
 import { lookUp } from '../../lib/infrastructure';
-import { curvesOf, shortNames, type ChartQueries, type Curve } from './curves';
+import { curvesOf, isBound, shortNames, type ChartQueries, type Curve } from './curves';
 import { cores } from './figures';
 import { text } from './texts';
 import '../../components/table.css';
+import '../../components/plot.css';
 
 const HIGH = 160;
 const NONE: never[] = [];
@@ -44,6 +46,12 @@ function Plot({ chart, range }: { chart: ChartQueries; range: Range }) {
   const names = shortNames(lines);
   const nameOf = ({ measurement }: Curve, index: number) =>
     [names[index], lookUp(text().lines, measurement)].filter(Boolean).join(' ');
+  const [first, ...overlays] = chart.queries.map(({ q, measurement }) => ({
+    query: q,
+    legend: lookUp(text().lines, measurement),
+    dashed: isBound(measurement),
+  }));
+  const subject = named(2);
   return (
     <section class={isLate ? 'late' : undefined}>
       <header>
@@ -55,6 +63,17 @@ function Plot({ chart, range }: { chart: ChartQueries; range: Range }) {
         >
           {text().query}
         </a>
+        {first && (
+          <ChartActions
+            language="promql"
+            kind="chart"
+            title={subject ? `${subject}: ${title}` : title}
+            unit={chart.unit}
+            query={first.query}
+            legend={first.legend}
+            overlays={overlays}
+          />
+        )}
       </header>
       {error && <ErrorNotice error={error} again={again} />}
       {value && lines.length === 0 && <p class="remark">{text().noSamples}</p>}

@@ -26,7 +26,7 @@ const POINTS = 120;
 /** As many as there are colours. */
 const LINES_MAX = 8;
 
-const isBound = (measurement: string) => measurement.endsWith('_limit') || measurement === 'desired_pods';
+export const isBound = (measurement: string) => measurement.endsWith('_limit') || measurement === 'desired_pods';
 const peak = ({ values }: Curve) => Math.max(0, ...values.map((value) => value ?? 0));
 
 export async function curvesOf({ queries }: ChartQueries, range: Range, signal: AbortSignal): Promise<Curves> {

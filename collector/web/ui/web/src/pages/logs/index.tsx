@@ -24,7 +24,7 @@ import {
 } from '../../lib/findings';
 import { FindingBanner, type FindingSummary } from '../../components/finding-banner';
 import { NoResults } from '../../components/no-results';
-import { named, pipes, servicesIn } from '../../lib/query-syntax';
+import { named, pipes } from '../../lib/query-syntax';
 import { PartialNotice, ErrorNotice, SampledNotice } from '../../components/error-notice';
 import { countIn } from '../../lib/scale';
 import { CompareLink, Selection, usePicked } from '../../components/selection';
@@ -32,7 +32,7 @@ import { Table } from '../../components/table';
 import { firstLine } from '../../components/finding-text';
 import { TraceOffer } from '../../components/trace-offer';
 import { VolumeChart } from '../../components/volume-chart';
-import { CreateAlert } from '../../components/create-alert';
+import { ChartActions } from '../../components/chart-actions';
 import { TimePicker } from '../../components/time-picker';
 import { Around } from './around';
 import { Exports } from './exports';
@@ -270,16 +270,14 @@ function Result({ query, records, matched, hasSelection }: Shown) {
           {text().columns}
         </button>
         <Exports q={query.q} columns={columns} />
-        {query.q && (
-          <span class="wide">
-            <CreateAlert
-              signal="logs"
-              q={query.q}
-              name={query.q}
-              service={servicesIn(query.q).length === 1 ? servicesIn(query.q).join('') : ''}
-            />
-          </span>
-        )}
+        <ChartActions
+          language="logs"
+          query={query.q}
+          kind="volume"
+          otherKinds={['records', 'patterns']}
+          columns={columns}
+          title={query.q || text().title}
+        />
       </div>
       {choosesColumns && <Columns source="logs" chosen={columns} query={query} />}
       {records.error && !isInvalid && <ErrorNotice error={records.error} again={records.again} />}

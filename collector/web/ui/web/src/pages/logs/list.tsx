@@ -12,7 +12,8 @@ import { bodyText } from '../../components/message';
 import { isNarrow } from '../../lib/narrow';
 import { useRows } from '../../lib/rows';
 import type { Line } from './follow';
-import { RecordRow, timeOf, valueOf } from './record';
+import { valueOf } from '../../components/record-value';
+import { RecordRow, timeOf } from './record';
 import { text } from './texts';
 
 /** Within this time a second click belongs to the first. */

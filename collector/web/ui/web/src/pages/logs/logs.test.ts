@@ -4,7 +4,8 @@ import { placeOfByte } from '../../api/client';
 import { entriesOf } from './detail';
 import { newestFirst } from './follow';
 import { newSince } from '../../lib/newness';
-import { repeated, valueOf } from './record';
+import { valueOf } from '../../components/record-value';
+import { repeated } from './record';
 
 const record: Record_ = {
   time: '',
@@ -35,7 +36,15 @@ test('a field is looked up in the record, its scope, its resource and its body',
     503,
     undefined,
   ]);
-  expect(entriesOf(record).map((entry) => entry.field)).toEqual(['user', '"level"', 'host', 'scope_name']);
+});
+
+test('an open record shows its logger, trace and exception before its other attributes, and its resource apart', () => {
+  const attributes = { ...record.attributes, 'exception.message': 'm', 'exception.type': 'T', 'thread.name': 'main' };
+  const { own, resource } = entriesOf({ ...record, attributes, trace_id: 'ab' });
+  expect([own, resource].map((entries) => entries.map(({ field }) => field).join(' '))).toEqual([
+    'scope_name thread.name trace_id exception.type exception.message user "level"',
+    'host',
+  ]);
 });
 
 test('a pattern is new when the first tenth of the range lacks it', () => {

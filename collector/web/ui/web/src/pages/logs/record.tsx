@@ -2,7 +2,7 @@
 import type { Record_ } from '../../api/client';
 import { hrefWith } from '../../frame/router';
 import { ofNanoseconds, precise, dateTime } from '../../frame/time';
-import { structureOf, valueAt } from '../../components/json-tree';
+import { valueOf } from '../../components/record-value';
 import { memo } from '../../lib/memo';
 import { bodyText, Message } from '../../components/message';
 import { sign } from '../../lib/levels';
@@ -31,22 +31,6 @@ export function repeated(time: string, above: string): number {
   while (same < time.length && time[same] === above[same]) same += 1;
   // Whole figures only: hours, minutes, seconds.
   return same === time.length ? same : Math.max(time.lastIndexOf(':', same - 1), same > 8 ? 8 : -1) + 1;
-}
-
-/** The value of a field of a record, wherever it stands. */
-export function valueOf(record: Record_, field: string): unknown {
-  const key = field.startsWith('"') ? field.slice(1, -1).replace(/\\(["\\])/g, '$1') : field;
-  if (field === key && key in record && key !== 'attributes' && key !== 'resource' && key !== 'scope')
-    return record[key as keyof Record_];
-  const places = [record.attributes, record.scope?.attributes, record.resource] as (
-    Record<string, unknown> | undefined
-  )[];
-  const found = places.find((place) => place && key in place)?.[key];
-  if (found !== undefined || !key.startsWith('body.')) return found;
-  return valueAt(
-    structureOf(record.body),
-    key.slice(5).replace(/^"(.*)"$/s, (_, inner: string) => inner.replace(/\\(["\\])/g, '$1')),
-  );
 }
 
 export const RecordRow = memo(function RecordRow({ record, above, columns, isOpen, zone, q }: Row) {

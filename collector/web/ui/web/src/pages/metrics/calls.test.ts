@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { figuresOf, group, interval, split, usualQuery } from './calls';
+import { figuresOf, interval, split } from '../../lib/metric-chart';
+import { group, usualQuery } from './calls';
 import { span } from '../../components/chart';
 
 test('the series of a histogram are one metric, and what came without a type is guessed by its names', () => {

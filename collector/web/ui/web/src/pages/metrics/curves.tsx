@@ -4,12 +4,10 @@ import { count } from '../../frame/figures';
 import { Chart, colourAt, dashAt, DASHES } from '../../components/chart';
 import { saveCsv } from '../../lib/csv';
 import type { Mark } from '../../lib/scale';
-import { DRAWN, figuresOf, nameOf, split, type Example, type Line, type Shown } from './calls';
-import { curveFigureOf, unitOf } from './histogram-queries';
+import { curveFigureOf } from '../../lib/histogram-queries';
+import type { Example, Line } from '../../lib/lines';
+import { DRAWN, figuresOf, isApart, nameOf, split, type Shown } from '../../lib/metric-chart';
 import { text } from './texts';
-
-/** Two queries of unknown units share a scale unless one's values are this many times the other's. */
-const APART = 5;
 
 export interface Curve extends Line {
   name: string;
@@ -37,20 +35,6 @@ export function curvesOf(shown: Shown, times: number[], isSecond: boolean, isNam
       past: then && shown.past && placed(shown.past.times, then),
     };
   });
-}
-
-const highest = (curves: Curve[]) =>
-  curves.reduce(
-    (most, { values }) => values.reduce<number>((high, value) => Math.max(high, Math.abs(value ?? 0)), most),
-    0,
-  );
-
-/** Whether the second query needs a scale of its own. */
-export function isApart(queries: [string, string], first: Curve[], second: Curve[]): boolean {
-  if (first.length === 0 || second.length === 0) return false;
-  const [one, other] = queries.map(unitOf);
-  const [a, b] = [highest(first), highest(second)];
-  return one !== other || (one === '' && Math.min(a, b) > 0 && Math.max(a, b) > APART * Math.min(a, b));
 }
 
 interface Drawn {

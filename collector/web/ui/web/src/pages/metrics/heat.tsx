@@ -4,23 +4,16 @@ import { count, short } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
 import { toMoments } from '../../frame/range';
 import { change, href, hrefWith, param } from '../../frame/router';
-import { clock, dateTime, zone } from '../../frame/time';
+import { clock, dateTime } from '../../frame/time';
 import { ErrorNotice } from '../../components/error-notice';
-import { at, ticks, type Mark } from '../../lib/scale';
-import {
-  countIn,
-  edgesOf,
-  merged,
-  PERCENTILES,
-  quantile,
-  strength,
-  together,
-  total,
-  type Distribution,
-} from './buckets';
-import { distinct, DRAWN, examples, nameOf, split, type Example, type Histograms, type Labels } from './calls';
+import type { Mark } from '../../lib/scale';
+import { countIn, edgesOf, merged, PERCENTILES, quantile, together, total, type Distribution } from '../../lib/buckets';
+import { distinct, type Example, type Labels } from '../../lib/lines';
+import { DRAWN, nameOf, split, type Histograms } from '../../lib/metric-chart';
+import { HistogramGrid, type Cell } from '../../components/histogram-grid';
+import { examples } from './calls';
 import { Chart, colourAt } from '../../components/chart';
-import { figureOf, isPerStep, reachOf, secondsOf, spanSearch } from './histogram-queries';
+import { figureOf, isPerStep, reachOf, secondsOf, spanSearch } from '../../lib/histogram-queries';
 import { text } from './texts';
 
 /** The most traces, and the most searches, that a cell offers. */
@@ -29,22 +22,11 @@ const OFFERED = 4;
 const COUNTED_WITHIN = 30;
 /** Those of the percentiles' lines, which colour alone must not tell apart. */
 const DASHES = [[], [6, 3], [2, 3]];
-const MOVES: Record<string, [number, number]> = {
-  ArrowLeft: [-1, 0],
-  ArrowRight: [1, 0],
-  ArrowDown: [0, -1],
-  ArrowUp: [0, 1],
-};
 
 const percentileName = (share: number) => `p${Math.round(share * 100)}`;
 const amount = (number: number) => (Math.abs(number) < 0.01 && number !== 0 ? number.toPrecision(2) : short(number));
 const isOf = (labels: Labels) => (example: Example) =>
   Object.entries(labels).every(([name, value]) => name === '__name__' || (example.labels[name] ?? value) === value);
-
-interface Cell {
-  column: number;
-  row: number;
-}
 
 export function Heat({
   histograms,
@@ -125,12 +107,16 @@ export function Heat({
             {text().distribution}
             <span>{text().fuller}</span>
           </h2>
-          <Grid
+          <HistogramGrid
             axis={axis}
             edges={edges}
             cells={cells}
             cell={cell}
             figure={figure}
+            label={text().heatmap}
+            select={(chosenCell) =>
+              change({ cell: chosenCell && `${axis[chosenCell.column + 1]}_${edges[chosenCell.row + 1]}` }, 'replace')
+            }
             open={() => below.current?.querySelector('a')?.click()}
           />
           <div class={cell ? 'into chosen' : 'into'} role="status" ref={below}>
@@ -153,96 +139,6 @@ export function Heat({
       <Table all={all} differing={differing} chosen={chosen} query={query} />
       {all.length > DRAWN && <p class="cut">{text().fullest(count(DRAWN))}</p>}
     </>
-  );
-}
-
-interface Gridded {
-  /** The edges of the columns, in seconds since 1970. */
-  axis: number[];
-  edges: number[];
-  /** Counts by column and row. */
-  cells: number[][];
-  cell: Cell | null;
-  figure: (value: number) => string;
-  open: () => void;
-}
-
-function Grid({ axis, edges, cells, cell, figure, open }: Gridded) {
-  const [columns, rows] = [cells.length, edges.length - 1];
-  const range = { start: (axis[0] ?? 0) * 1000, end: (axis.at(-1) ?? 0) * 1000 };
-  const paths = useMemo(() => {
-    const most = cells.flat().reduce((a, b) => Math.max(a, Math.abs(b)), 0);
-    const drawn = ['', '', '', '', ''];
-    cells.forEach((counts, column) =>
-      counts.forEach((observed, row) => {
-        drawn[strength(observed, most)] += `M${column * 10 + 1} ${(rows - 1 - row) * 16 + 1}h8v14h-8z`;
-      }),
-    );
-    return drawn.slice(1);
-  }, [cells]);
-  const choose = (column: number, row: number) => {
-    const within = (place: number, length: number) => Math.min(Math.max(Math.floor(place), 0), length - 1);
-    change({ cell: `${axis[within(column, columns) + 1]}_${edges[within(row, rows) + 1]}` }, 'replace');
-  };
-  const pressed = (event: KeyboardEvent) => {
-    const move = MOVES[event.key];
-    if (event.altKey || event.ctrlKey || event.metaKey) return;
-    if (cell && move) choose(cell.column + move[0], cell.row + move[1]);
-    else if (cell && event.key === 'Enter') open();
-    else if (cell && event.key === 'Escape') change({ cell: null }, 'replace');
-    else if (move || event.key === 'Enter') {
-      // The first key goes to the highest of the newest observations.
-      const column = cells.findLastIndex((counts) => counts.some(Boolean));
-      choose(column, cells[column]?.findLastIndex(Boolean) ?? 0);
-    } else return;
-    event.preventDefault();
-  };
-  const clicked = (event: MouseEvent & { currentTarget: HTMLElement }) => {
-    const { left, bottom, width, height } = event.currentTarget.getBoundingClientRect();
-    choose(((event.clientX - left) / width) * columns, ((bottom - event.clientY) / height) * rows);
-  };
-  const percent = (part: number) => `${part * 100}%`;
-  return (
-    <figure class="heat">
-      <div
-        class="cells"
-        style={{ height: `${Math.max(rows * 16, Math.min(rows * 32, 96))}px` }}
-        role="application"
-        tabIndex={0}
-        aria-label={text().heatmap}
-        onClick={clicked}
-        onKeyDown={pressed}
-      >
-        <svg viewBox={`0 0 ${columns * 10} ${rows * 16}`} preserveAspectRatio="none" aria-hidden="true">
-          {paths.map((path, index) => (
-            <path key={index} class={`h${index + 1}`} d={path} />
-          ))}
-        </svg>
-        {edges.map((edge, index) => (
-          <small key={index} style={{ bottom: percent(index / rows) }} aria-hidden="true">
-            {Number.isFinite(edge) ? figure(edge) : edge > 0 ? '∞' : ''}
-          </small>
-        ))}
-        {cell && (
-          <i
-            class="cell"
-            style={{
-              left: percent(cell.column / columns),
-              bottom: percent(cell.row / rows),
-              width: percent(1 / columns),
-              height: percent(1 / rows),
-            }}
-          />
-        )}
-      </div>
-      <ol class="axis" aria-hidden="true">
-        {ticks(range, zone()).map((tick) => (
-          <li key={tick.time} style={{ left: percent(at(tick.time, range)) }}>
-            {tick.text}
-          </li>
-        ))}
-      </ol>
-    </figure>
   );
 }
 

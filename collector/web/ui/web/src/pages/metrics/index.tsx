@@ -8,6 +8,10 @@ import { now, range, refresh } from '../../frame/range';
 import { change, href, hrefWith, param } from '../../frame/router';
 import { useTitle } from '../../frame/title';
 import { QueryBox } from '../../components/query-box';
+import { ChartActions } from '../../components/chart-actions';
+import { heatQueryOf, isPerStep } from '../../lib/histogram-queries';
+import type { Example } from '../../lib/lines';
+import { DRAWN, split, withPast, type Shown } from '../../lib/metric-chart';
 import { findings, marks } from '../../lib/findings';
 import { marked } from '../../lib/marks';
 import { ErrorNotice } from '../../components/error-notice';
@@ -15,10 +19,9 @@ import type { Mark } from '../../lib/scale';
 import { TimePicker } from '../../components/time-picker';
 import '../../components/bridges.css';
 import { Builder } from './builder';
-import { DRAWN, examples, metrics, split, withPast, type Example, type Shown } from './calls';
+import { examples, metrics } from './calls';
 import { Curves } from './curves';
 import { Heat } from './heat';
-import { heatQueryOf, isPerStep } from './histogram-queries';
 import { List } from './list';
 import { text } from './texts';
 import './metrics.css';
@@ -33,6 +36,9 @@ const PASTS = { '1d': 86_400_000, '7d': 604_800_000 };
 const pastOf = () => (['1d', '7d'] as const).find((past) => past === param('past'));
 
 const toQuery = (q: string | null) => hrefWith({ ...UNCHOSEN, q, ...(q ? {} : { q2: null }) });
+
+/** The first metric of a query, or else the query. */
+const titleOf = (query: string) => /([a-z_:][\w:]*)\s*[{[]/i.exec(query.slice(0, 1000))?.[1] ?? query;
 
 export default function Metrics() {
   const query = param('q');
@@ -209,6 +215,14 @@ function Result({ shown, second, traced, made, isLate, children }: ResultProps) 
           <a href={toQuery(null)}>{text().choose}</a>
         </span>
         {children}
+        <ChartActions
+          language="promql"
+          query={query}
+          title={titleOf(query)}
+          {...(hasHistograms
+            ? { kind: 'heatmap' }
+            : { kind: 'chart', otherKinds: ['table'], overlays: second && [{ query: second.query }] })}
+        />
       </div>
       {notes}
       {second?.lines.length === 0 && (

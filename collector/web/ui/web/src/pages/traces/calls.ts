@@ -3,39 +3,9 @@ import { getJson, type Schemas } from '../../api/client';
 import { rangeParams, type Range } from '../../frame/range';
 import { zone } from '../../frame/time';
 import { bodyText } from '../../components/message';
-import { width, widthMs, type Bar } from '../../lib/scale';
 import { tableOfSpans, type TraceSummary } from '../../lib/spans';
 
 const CLOCK_MARGIN_MS = 600_000;
-
-/** Spans over time, those that failed below the line. `total` is null if not all were counted. */
-export async function spansOverTime(
-  q: string,
-  range: Range,
-  signal: AbortSignal,
-): Promise<{ bars: Bar[]; interval: number; total: number | null }> {
-  const step = width(range);
-  const response = await tableOfSpans(
-    { q: `${q || '*'} | stats count() as n by status, ${step}`, ...rangeParams(range), tz: zone() },
-    signal,
-  );
-  const [time, status, n] = ['time', 'status', 'n'].map((name) => response.columns.indexOf(name)) as [
-    number,
-    number,
-    number,
-  ];
-  const bars = new Map<number, Bar>();
-  for (const row of response.rows as unknown[][]) {
-    const start = Date.parse(String(row[time]));
-    const bar = bars.get(start) ?? { start, all: 0, errors: 0, warnings: 0 };
-    bar.all += Number(row[n]);
-    if (row[status] === 'error') bar.errors += Number(row[n]);
-    bars.set(start, bar);
-  }
-  const sorted = [...bars.values()].sort((a, b) => a.start - b.start);
-  const total = response.cut_short ? null : sorted.reduce((sum, { all }) => sum + all, 0);
-  return { bars: sorted, interval: widthMs(step), total };
-}
 
 /** What is near when no span matches: other spellings, one condition less, other times. */
 export async function whyNothing(q: string, range: Range, signal: AbortSignal): Promise<Schemas['Nothing'] | null> {

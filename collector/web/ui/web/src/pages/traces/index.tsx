@@ -11,7 +11,8 @@ import { useTitle } from '../../frame/title';
 import { QueryBox } from '../../components/query-box';
 import { Columns } from '../../components/columns';
 import { completion } from '../../lib/completion';
-import type { Query } from '../../lib/counts';
+import { spansOverTime, type Query } from '../../lib/counts';
+import { ChartActions } from '../../components/chart-actions';
 import { Facets } from '../../components/facets';
 import { findings } from '../../lib/findings';
 import { FindingBanner } from '../../components/finding-banner';
@@ -29,7 +30,7 @@ import { summariseFault } from '../../components/finding-text';
 import { traceIdIn } from '../../lib/trace-id';
 import { VolumeChart } from '../../components/volume-chart';
 import { TimePicker } from '../../components/time-picker';
-import { spansOverTime, valuesOfTraces, whyNothing } from './calls';
+import { valuesOfTraces, whyNothing } from './calls';
 import './traces.css';
 
 const PAGE = 50;
@@ -215,6 +216,14 @@ export default function TracesPage() {
               >
                 {text().columns}
               </button>
+              <ChartActions
+                language="spans"
+                query={wanted}
+                kind={order === 'slowest' ? 'heatmap' : 'volume'}
+                otherKinds={['volume', 'heatmap', 'traces']}
+                order={order}
+                title={wanted || text().title}
+              />
             </div>
             {choosesColumns && <Columns source="spans" chosen={columns} query={counted} />}
             {found.error && !isInvalid && <ErrorNotice error={found.error} again={found.again} />}

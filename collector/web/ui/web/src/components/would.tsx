@@ -1,13 +1,39 @@
 // Would it have fired? One line for each limit; each mark is a time that it fired, higher when it lasted longer.
 import { useMemo } from 'preact/hooks';
-import { count, duration } from '../../frame/figures';
-import { useLoad } from '../../frame/load';
-import { day, dateTime } from '../../frame/time';
-import { ErrorNotice } from '../../components/error-notice';
-import { at } from '../../lib/scale';
-import { past, PAST_DAYS, type Alert, type Past, type Rule } from './calls';
-import { alternatives, limitOf, writerOf } from './limit';
-import { text } from './texts';
+import { count, duration } from '../frame/figures';
+import { useLoad } from '../frame/load';
+import { texts } from '../frame/texts';
+import { day, dateTime } from '../frame/time';
+import { ErrorNotice } from './error-notice';
+import { at } from '../lib/scale';
+import { past, PAST_DAYS, type Alert, type Past, type Rule } from '../lib/backtest';
+import { alternatives, limitOf, writerOf } from '../lib/limit';
+import './would.css';
+
+const text = texts({
+  en: {
+    would: 'Backtest',
+    wouldOver: (days: number, hold: string) => `Last ${days} days${hold && `, pending period ${hold}`}`,
+    checking: 'checking…',
+    asNow: (limit: string) => (limit ? `${limit} (current)` : 'current rule'),
+    beyond: (comparison: string, value: string) =>
+      `${{ '>': 'more than', '>=': 'at least', '<': 'less than', '<=': 'at most', '==': 'exactly' }[comparison] ?? 'other than'} ${value}`,
+    never: 'never',
+    times: (count: string, long: string) => `${count === '1' ? 'once' : `${count} times`}, ${long}`,
+    incomplete: 'incomplete',
+  },
+  ko: {
+    would: '백테스트',
+    wouldOver: (days: number, hold: string) => `최근 ${days}일${hold && `, ${hold} 이상 지속된 경우`}`,
+    checking: '확인 중',
+    asNow: (limit: string) => (limit ? `${limit}(현재)` : '현재 규칙'),
+    beyond: (comparison: string, value: string) =>
+      `${value} ${{ '>': '초과', '>=': '이상', '<': '미만', '<=': '이하', '==': '일치' }[comparison] ?? '불일치'}`,
+    never: '없음',
+    times: (count: string, long: string) => `${count}회, ${long}`,
+    incomplete: '불완전',
+  },
+});
 
 const DAY_MS = 864e5;
 const lasting = (ms: number) => duration(Math.max(Math.round(ms / 6e4), 1) * 6e10);
@@ -22,14 +48,16 @@ export function Would({ rule, alert }: { rule: Rule; alert: Alert | undefined })
         isNow: value === limit.value,
       }))
     : [{ query: rule.query, name: '', isNow: true }];
-  const { value, error, again } = useLoad(`${rule.query} ${alert?.id}`, (signal) =>
-    past(
-      rule,
-      alert,
-      tried.map(({ query }) => query),
-      range,
-      signal,
-    ),
+  const { value, error, again } = useLoad(
+    `${rule.query} ${rule.window_seconds} ${rule.for_seconds} ${alert?.id}`,
+    (signal) =>
+      past(
+        rule,
+        alert,
+        tried.map(({ query }) => query),
+        range,
+        signal,
+      ),
   );
   const summary = (one: Past | undefined) => {
     if (!one) return error ? '' : text().checking;

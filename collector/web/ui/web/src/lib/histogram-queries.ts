@@ -1,9 +1,9 @@
-// What the page writes and reads in the text of a query about a histogram: its heatmap, its unit, and the search for its spans.
-import { bytes, duration, short } from '../../frame/figures';
-import { distance } from '../../frame/range';
-import { language } from '../../frame/texts';
-import { condition } from '../../lib/query-syntax';
-import type { Labels } from './calls';
+// What pages write and read in the text of a query about a histogram: its heatmap, its unit, and the search for its spans.
+import { bytes, duration, short } from '../frame/figures';
+import { distance } from '../frame/range';
+import { language } from '../frame/texts';
+import { condition } from './query-syntax';
+import type { Labels } from './lines';
 
 const SPANS = 'traces_spanmetrics_latency';
 /** Durations that the collector counts from spans, and the label that names the service of those spans. */

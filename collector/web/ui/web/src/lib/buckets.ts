@@ -1,5 +1,5 @@
 // The arithmetic of histograms: native and classic ones in one form, their percentiles, and the rows of a heatmap.
-import type { Labels, Line } from './calls';
+import type { Labels, Line } from './lines';
 
 export interface Bucket {
   lower: number;

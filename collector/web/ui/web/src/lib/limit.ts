@@ -1,5 +1,5 @@
 // Finds the limit in the query of a rule, so that the chart can show the values on both sides of it, and other limits can be tried.
-import { bytes, duration, short } from '../../frame/figures';
+import { bytes, duration, short } from '../frame/figures';
 
 export interface Limit {
   /** The query without its comparison. */
@@ -33,6 +33,12 @@ function outline(text: string, hasComments: boolean): string {
 
 /** Of `A > 5`, also in parentheses and before `and` or `unless`. */
 function ofPromql(query: string): Limit | null {
+  // A saved rule bounds its alerts this way.
+  const [, opening = '', bounded] = /^(limitk\(\d+, )(.*)\)$/s.exec(query) ?? [];
+  if (bounded && /^limitk\(_+\)$/.test(outline(query, true))) {
+    const inner = ofPromql(bounded);
+    return inner && { ...inner, withValue: (value) => `${opening}${inner.withValue(value)})` };
+  }
   const shape = outline(query, true);
   if (/\bor\b/i.test(shape)) return null;
   const first = shape.split(/\b(?:and|unless)\b/i)[0] ?? '';
@@ -57,6 +63,12 @@ function ofPromql(query: string): Limit | null {
 /** Of a search that ends with `| where FIGURE > 5`, where that is its first figure: the value of its alerts. */
 function ofSearch(query: string): Limit | null {
   const shape = outline(query, false);
+  // A saved rule bounds its alerts this way.
+  const bound = /\| sort by [^|]*\| limit \d+$/.exec(shape)?.index;
+  if (bound) {
+    const inner = ofSearch(query.slice(0, bound));
+    return inner && { ...inner, withValue: (value) => `${inner.withValue(value)} ${query.slice(bound)}` };
+  }
   const place = shape.lastIndexOf('|');
   const found = new RegExp(String.raw`^\|\s*where\s+([\w.]+)\s*(>=|<=|!=|>|<)\s*(${NUMBER})([a-zµ]*)\s*$`, 'i').exec(
     query.slice(Math.max(place, 0)),

@@ -1,0 +1,145 @@
+// One dashboard: its panels under one time range and environment, and the controls that edit it.
+import { useLayoutEffect, useState } from 'preact/hooks';
+import { environment, post, refuseSharedResults, UNLIMITED } from '../../api/client';
+import { environmentName } from '../../frame/environment';
+import { carried, now, range, refresh, since, useAutoRefresh } from '../../frame/range';
+import { change, go, href, hrefOf, named, param } from '../../frame/router';
+import { useTitle } from '../../frame/title';
+import { Confirm } from '../../components/confirm';
+import { ErrorNotice } from '../../components/error-notice';
+import { FormError } from '../../components/form-dialog';
+import { TimePicker } from '../../components/time-picker';
+import { asSince, defaultsOf, type ShownDashboard } from '../../lib/dashboards';
+import { CopyDialog, ExportDialog } from './dialogs';
+import { keysOf, useDashboard, type Editing } from './editing';
+import { HowToPin } from './index';
+import { PanelFrame } from './panel';
+import { NameInput } from './panel-controls';
+import { text } from './texts';
+import './dashboards.css';
+
+export default function DashboardPage() {
+  const name = named();
+  const wantsEditing = param('edit') === '1';
+  // An editor is not interrupted. If another person changes the dashboard meanwhile, the next change is refused.
+  useAutoRefresh({ isLoading: wantsEditing });
+  const editing = useDashboard(name, String(now.value));
+  const { shown } = editing;
+  const [dialog, setDialog] = useState<'copy' | 'export' | null>(null);
+  const [refreshes, setRefreshes] = useState(0);
+  const [announcement, announce] = useState('');
+  useTitle(name);
+  const hasRange = Boolean(param('since') || param('start') || param('end'));
+  useLayoutEffect(() => {
+    if (shown && !hasRange) change(defaultsOf(shown.dashboard), 'replace');
+  }, [shown, hasRange]);
+  const reload = () => {
+    refuseSharedResults();
+    refresh();
+    setRefreshes(refreshes + 1);
+  };
+  const isEditing = wantsEditing && shown?.file === null;
+  const panels = shown && hasRange ? shown.dashboard.panels : [];
+  const keys = keysOf(panels);
+  return (
+    <div class="dashboard">
+      <div class="query-bar">
+        <h1 class="q">{name}</h1>
+        <TimePicker />
+      </div>
+      <div class="bar">
+        <span>
+          <a href={href('/dashboards', carried())}>{text().all}</a>
+          {shown?.file && ` · ${text().readOnly(shown.file)}`}
+        </span>
+        {shown && (
+          <>
+            <button type="button" class="act" onClick={reload}>
+              {text().refresh}
+            </button>
+            <button type="button" class="act" aria-haspopup="dialog" onClick={() => setDialog('export')}>
+              {text().export}
+            </button>
+            <button type="button" class="act" aria-haspopup="dialog" onClick={() => setDialog('copy')}>
+              {text().copy}
+            </button>
+            {!shown.file && (
+              <button type="button" class="act" onClick={() => change({ edit: isEditing ? null : '1' }, 'replace')}>
+                {isEditing ? text().done : text().edit}
+              </button>
+            )}
+          </>
+        )}
+      </div>
+      {editing.loadError && <ErrorNotice error={editing.loadError} again={editing.reload} />}
+      {shown && isEditing && <Settings shown={shown} editing={editing} />}
+      <div class="refused-change">{isEditing && <FormError state={editing.changeError} />}</div>
+      <p class="unseen" role="status">
+        {announcement}
+      </p>
+      {shown?.dashboard.panels.length === 0 && <HowToPin>{text().empty}</HowToPin>}
+      <div class="panels">
+        {panels.map((panel, index) => (
+          <PanelFrame
+            key={keys[index]}
+            id={keys[index] ?? ''}
+            panel={panel}
+            refreshes={refreshes}
+            controls={
+              isEditing
+                ? { change: editing.change, announce, isFirst: index === 0, isLast: index === panels.length - 1 }
+                : undefined
+            }
+          />
+        ))}
+      </div>
+      {dialog === 'copy' && <CopyDialog name={name} close={() => setDialog(null)} />}
+      {dialog === 'export' && <ExportDialog name={name} close={() => setDialog(null)} />}
+    </div>
+  );
+}
+
+/** The name of the dashboard, what it opens with, and its deletion. */
+function Settings({ shown: { dashboard, revision }, editing }: { shown: ShownDashboard; editing: Editing }) {
+  const [isDeleting, setDeleting] = useState(false);
+  const { start, end } = range();
+  const current = { since: since() ? asSince(end - start) : dashboard.since, environment: environment.value };
+  const isCurrent =
+    (since() === dashboard.since || current.since === dashboard.since) && current.environment === dashboard.environment;
+  const rename = async (name: string) => {
+    if (await editing.change(() => ({ settings: { name } })))
+      go(hrefOf('/dashboard', name, { ...carried(), edit: '1' }), 'replace');
+  };
+  const remove = async () => {
+    await post('/api/v1/dashboards/remove', { name: dashboard.name, revision }, undefined, UNLIMITED);
+    go(href('/dashboards'), 'replace');
+  };
+  return (
+    <>
+      <div class="dashboard-settings">
+        <label>
+          {text().dashboardName} <NameInput value={dashboard.name} save={rename} />
+        </label>
+        <span>
+          {text().opens(dashboard.since, environmentName(dashboard.environment))}{' '}
+          {!isCurrent && (
+            <button type="button" class="act" onClick={() => void editing.change(() => ({ settings: current }))}>
+              {text().keepView}
+            </button>
+          )}
+        </span>
+        <button type="button" class="act" onClick={() => setDeleting(true)}>
+          {text().delete}
+        </button>
+      </div>
+      {isDeleting && (
+        <Confirm
+          question={text().deleteQuestion(dashboard.name)}
+          yes={text().delete}
+          run={remove}
+          close={() => setDeleting(false)}
+        />
+      )}
+    </>
+  );
+}

@@ -1,0 +1,92 @@
+// The dialogs that copy and export a dashboard.
+import { useState } from 'preact/hooks';
+import { get, UNLIMITED, type ApiError } from '../../api/client';
+import { useLoad } from '../../frame/load';
+import { go } from '../../frame/router';
+import { FormDialog, FormError } from '../../components/form-dialog';
+import { saveFile } from '../../lib/csv';
+import { alterDashboard, dashboardHref } from '../../lib/dashboards';
+import { translated } from '../../lib/error-messages';
+import { asName, NAME_MAX } from '../../lib/panels';
+import { text } from './texts';
+
+interface DialogProps {
+  name: string;
+  close: () => void;
+}
+
+export function CopyDialog({ name, close }: DialogProps) {
+  const [to, setTo] = useState(asName(text().copyOf(name)));
+  const [state, setState] = useState<'new' | 'saving' | ApiError>('new');
+  const copy = (event: Event) => {
+    event.preventDefault();
+    setState('saving');
+    alterDashboard('copy', { name, to: asName(to) }).then(({ dashboard }) => {
+      close();
+      go(dashboardHref(dashboard));
+    }, setState);
+  };
+  return (
+    <FormDialog title={text().copyHeading} close={close}>
+      <form onSubmit={copy}>
+        <label class="whole">
+          {text().copyName}
+          <input required maxLength={NAME_MAX} value={to} onInput={(event) => setTo(event.currentTarget.value)} />
+        </label>
+        <FormError state={state} />
+        <button type="submit" class="act" disabled={state === 'saving'}>
+          {text().copy}
+        </button>
+      </form>
+    </FormDialog>
+  );
+}
+
+export function ExportDialog({ name, close }: DialogProps) {
+  const { value, error } = useLoad(name, (signal) => {
+    const exported = (format: string) => get('/api/v1/dashboards/export', { name, format }, signal, UNLIMITED);
+    return Promise.all([exported('yaml'), exported('grafana')]);
+  });
+  const [yaml, grafana] = value ?? [];
+  const fileName =
+    name
+      .replace(/[^\p{L}\p{N}]+/gu, '-')
+      .replace(/^-|-$/g, '')
+      .toLowerCase() || 'dashboard';
+  return (
+    <FormDialog title={text().exportHeading} close={close}>
+      <FormError state={error} />
+      {yaml && grafana && (
+        <>
+          <p>
+            <button
+              type="button"
+              class="act"
+              onClick={() => saveFile(`${fileName}.yaml`, yaml.text, 'application/yaml')}
+            >
+              {text().yaml}
+            </button>{' '}
+            {text().yamlHint}
+          </p>
+          <p>
+            <button
+              type="button"
+              class="act"
+              onClick={() => saveFile(`${fileName}.json`, grafana.text, 'application/json')}
+            >
+              {text().grafana}
+            </button>{' '}
+            {text().grafanaHint} {grafana.notes.length === 0 && text().allTranslated}
+          </p>
+          <ul class="export-notes">
+            {grafana.notes.map(({ panel, is_translated, message }, index) => (
+              <li key={index}>
+                <b>{panel}</b> ({is_translated ? text().differs : text().notTranslated}): {translated(message)}
+              </li>
+            ))}
+          </ul>
+        </>
+      )}
+    </FormDialog>
+  );
+}
