@@ -3,8 +3,10 @@
 use crate::client::api::{ApiClient, decode};
 use crate::client::connection::ConnectionArgs;
 use crate::failure::Failure;
-use api_types::silences::{AddedSilence, ShownSilence, SilenceList};
+use api_types::silences::{AddedSilence, ShownSilence, SilenceList, SilencePeriod, SilenceSchedule};
+use basics::Timestamp;
 use collector::Matcher;
+use collector::client::Zone;
 use serde_json::{Value, json};
 
 /// The subcommands of `outrigger silence`.
@@ -13,8 +15,10 @@ pub(crate) enum SilenceCommand {
     /// Silence matching alerts for a limited time
     ///
     /// Example: outrigger silence add DiskFull instance=db-1 --for 4h --reason 'new disk tomorrow'
+    ///
+    /// Example: outrigger silence add service=db --days sun --hours 02:00-04:00 --tz Asia/Seoul --reason backup
     Add(AddArgs),
-    /// List unexpired silences, including those created in Alertmanager
+    /// List active and scheduled silences, including those created in Alertmanager
     List {
         /// Print one JSON object for each silence
         #[arg(long)]
@@ -22,7 +26,7 @@ pub(crate) enum SilenceCommand {
         #[command(flatten)]
         connection: ConnectionArgs,
     },
-    /// End a silence now
+    /// End a silence now, or cancel a scheduled or recurring one
     End {
         /// ID of the silence, as printed by `add` and `list`
         id: String,
@@ -33,17 +37,30 @@ pub(crate) enum SilenceCommand {
 
 /// What to silence.
 #[derive(Debug, clap::Args)]
-#[command(group = clap::ArgGroup::new("end").required(true).args(["duration", "until"]))]
+#[command(group = clap::ArgGroup::new("end").args(["duration", "until"]))]
+#[command(group = clap::ArgGroup::new("when").required(true).multiple(true).args(["duration", "until", "days", "hours"]))]
 pub(crate) struct AddArgs {
     /// An alert name, or label matchers that must all match: job=cart, job!=cart, 'job=~c.*', 'job!~c.*'
     #[arg(required = true)]
     matchers: Vec<String>,
-    /// Duration of the silence, such as 30m, 4h or 2d
+    /// Start time of the silence, such as '2026-12-24 22:00' or 2026-12-24T13:00:00Z [default: now]
+    #[arg(long, value_name = "TIME")]
+    start: Option<String>,
+    /// Duration of the silence, such as 30m, 4h or 2d; a recurring silence lasts a year by default
     #[arg(long = "for", value_name = "DURATION")]
     duration: Option<String>,
-    /// End time of the silence, such as 2026-12-24T18:00:00Z
+    /// End time of the silence, written like --start
     #[arg(long, value_name = "TIME")]
     until: Option<String>,
+    /// Repeat on these days of the week, such as sat,sun or mon-fri [default with --hours: every day]
+    #[arg(long, value_name = "DAYS", value_delimiter = ',')]
+    days: Vec<String>,
+    /// Repeat during these hours, such as 22:00-06:00 [default with --days: all day]
+    #[arg(long, value_name = "FROM-TO")]
+    hours: Option<String>,
+    /// Time zone of --days, --hours and of times without one, such as Asia/Seoul [default: this machine's]
+    #[arg(long, value_name = "ZONE", value_parser = parse_zone)]
+    tz: Option<Zone>,
     /// Reason for the silence, shown to other users
     #[arg(long)]
     reason: String,
@@ -57,17 +74,7 @@ pub(crate) struct AddArgs {
 /// `outrigger silence`
 pub(crate) async fn run(command: SilenceCommand) -> Result<(), Failure> {
     match command {
-        SilenceCommand::Add(AddArgs { matchers, duration, until, reason, by, connection }) => {
-            let matchers: Vec<Value> = matchers.iter().map(|text| parse_matcher(text)).collect();
-            let by = by.or_else(|| std::env::var("USER").ok());
-            let body = json!({ "matchers": matchers, "for": duration, "until": until, "reason": reason, "by": by });
-            let added: AddedSilence = ApiClient::from_connection(&connection.resolve(), "/api/v1/silences/add")?
-                .post(&body, "")
-                .await
-                .and_then(decode)?;
-            eprintln!("silenced until {}; alerts that match now: {}", added.until, added.alerts);
-            crate::terminal::print(&format!("{}\n", text(&added.id)))
-        }
+        SilenceCommand::Add(args) => add(args).await,
         SilenceCommand::List { json, connection } => {
             let SilenceList::<Value> { silences } =
                 decode(ApiClient::from_connection(&connection.resolve(), "/api/v1/silences")?.get("").await?)?;
@@ -90,6 +97,52 @@ pub(crate) async fn run(command: SilenceCommand) -> Result<(), Failure> {
     }
 }
 
+async fn add(args: AddArgs) -> Result<(), Failure> {
+    let local_zone = || service::clock::local_zone_name().and_then(|name| Zone::parse(&name));
+    let zone = args.tz.or_else(local_zone).unwrap_or_default();
+    let body = json!({
+        "matchers": args.matchers.iter().map(|text| parse_matcher(text)).collect::<Vec<_>>(),
+        "start": args.start.as_deref().map(|time| parse_time(time, zone)).transpose()?,
+        "for": args.duration,
+        "until": args.until.as_deref().map(|time| parse_time(time, zone)).transpose()?,
+        "repeat": schedule(&args, zone)?,
+        "reason": args.reason,
+        "by": args.by.or_else(|| std::env::var("USER").ok()),
+    });
+    let client = ApiClient::from_connection(&args.connection.resolve(), "/api/v1/silences/add")?;
+    let AddedSilence { id, until, period, alerts } = decode(client.post(&body, "").await?)?;
+    let start = if period.is_active { String::new() } else { format!(" from {}", period.start) };
+    let repeats = if body["repeat"].is_null() { String::new() } else { format!(", repeating in {zone} until {until}") };
+    eprintln!("silenced{start} until {}{repeats}; alerts that match now: {alerts}", period.end);
+    crate::terminal::print(&format!("{}\n", text(&id)))
+}
+
+/// The field `repeat` of the request; `None` for a silence that does not recur.
+fn schedule(args: &AddArgs, zone: Zone) -> Result<Option<Value>, Failure> {
+    if args.days.is_empty() && args.hours.is_none() {
+        return Ok(None);
+    }
+    let (from, to) = (args.hours.as_deref().unwrap_or("00:00-24:00").split_once('-'))
+        .ok_or_else(|| Failure::usage("--hours needs a start and an end, such as 22:00-06:00".to_owned()))?;
+    let days = if args.days.is_empty() { json!(["mon-sun"]) } else { json!(args.days) };
+    Ok(Some(json!({ "days": days, "from": from, "to": to, "time_zone": zone.to_string() })))
+}
+
+fn parse_zone(text: &str) -> Result<Zone, &'static str> {
+    Zone::parse(text).ok_or("expected UTC, an offset such as +09:00, or a name such as Asia/Seoul")
+}
+
+/// Converts a time to RFC 3339. A date, or a date and a time without an offset, is read in `zone`.
+fn parse_time(text: &str, zone: Zone) -> Result<String, Failure> {
+    let local = text.trim().replacen(' ', "T", 1);
+    let mut completions = ["Z", ":00Z", "T00:00:00Z"].into_iter().map(|rest| format!("{local}{rest}"));
+    let wall_time = completions.find_map(|whole| Timestamp::parse_rfc3339(&whole));
+    let time = Timestamp::parse_rfc3339(text).or(wall_time.map(|shown| zone.moment(shown)));
+    time.map(|time| time.to_string()).ok_or_else(|| {
+        Failure::usage(format!("{text:?} is not a time; write it as '2026-12-24 22:00' or 2026-12-24T13:00:00Z"))
+    })
+}
+
 /// The operators, each with whether it is a regular expression and whether it must match.
 const OPERATORS: [(&str, bool, bool); 4] =
     [("=~", true, true), ("!~", true, false), ("!=", false, false), ("=", false, true)];
@@ -107,7 +160,7 @@ fn parse_matcher(text: &str) -> Value {
 
 fn described(silence: ShownSilence<Matcher>) -> String {
     let id = text(&silence.id);
-    let until = silence.until;
+    let times = described_times(&silence);
     let by = text(&silence.by);
     let reason = text(&silence.reason);
     let matchers: String = silence
@@ -123,7 +176,15 @@ fn described(silence: ShownSilence<Matcher>) -> String {
     let made_in = silence.made_in.map(|name| format!("  created in {}\n", text(&name)));
     let notes: String =
         silence.missing_in.iter().map(|name| format!("  not yet in {}\n", text(name))).chain(made_in).collect();
-    format!("{id} {matchers}\n  until {until}, by {by}: {reason}\n  alerts that match: {}\n{notes}", silence.alerts)
+    format!("{id} {matchers}\n  {times}, by {by}: {reason}\n  alerts that match: {}\n{notes}", silence.alerts)
+}
+
+fn described_times(silence: &ShownSilence<Matcher>) -> String {
+    let SilencePeriod { start, end, is_active } = &silence.period;
+    let period = if *is_active { format!("until {end}") } else { format!("from {start} until {end}") };
+    let Some(SilenceSchedule { days, from, to, time_zone }) = &silence.repeat else { return period };
+    let schedule = text(&format!("{} {from}-{to} {time_zone}", days.join(",")));
+    format!("every {schedule} until {}\n  {} {period}", silence.until, if *is_active { "now" } else { "next" })
 }
 
 /// Other people wrote these texts, so control characters do not reach the terminal.

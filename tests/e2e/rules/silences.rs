@@ -17,13 +17,13 @@ use testkit::{DEADLINE, eventually, reserve_address};
 const RULES: &str =
     "groups: [{ name: g, rules: [{ alert: Fails, search: '* | stats count() by order.type', window: 1h }] }]";
 
-fn plan(dir: &Path, mut rules: Value) -> ProcessPlan {
+pub(super) fn plan(dir: &Path, mut rules: Value) -> ProcessPlan {
     rules["interval"] = json!("1s");
     ProcessPlan { collector_yaml: format!("  rules: {rules}\n"), ..ProcessPlan::in_dir(dir) }
 }
 
 /// Posts a body, or gets the path if the body is `null`.
-fn call(at: SocketAddr, token: Option<&Token>, path: &str, body: &Value) -> (u16, Value) {
+pub(super) fn call(at: SocketAddr, token: Option<&Token>, path: &str, body: &Value) -> (u16, Value) {
     let bearer = token.map(|token| format!("Bearer {}", token.secret));
     let headers =
         [("content-type", "application/json")].into_iter().chain(bearer.as_deref().map(|it| ("authorization", it)));
@@ -39,7 +39,7 @@ pub(super) fn read(at: SocketAddr, path: &str) -> Value {
 
 /// Waits until what is seen is the expected.
 #[track_caller]
-fn wait_for(expected: &Value, mut see: impl FnMut() -> Value) {
+pub(super) fn wait_for(expected: &Value, mut see: impl FnMut() -> Value) {
     eventually(&format!("{expected} is seen"), || {
         let seen = see();
         if seen == *expected { Ok(()) } else { Err(seen.to_string()) }
@@ -47,7 +47,7 @@ fn wait_for(expected: &Value, mut see: impl FnMut() -> Value) {
 }
 
 /// One field of each item of a list, sorted.
-fn each(list: &Value, field: impl Fn(&Value) -> String) -> Value {
+pub(super) fn each(list: &Value, field: impl Fn(&Value) -> String) -> Value {
     let mut all: Vec<String> = list.as_array().into_iter().flatten().map(field).collect();
     all.sort();
     json!(all)
@@ -121,8 +121,71 @@ fn a_saved_rule_fires_without_rule_files_and_survives_a_kill_and_a_backup() {
     assert_eq!(check().status.code(), Some(65));
 }
 
+#[test]
+fn a_test_notification_bypasses_silences_resolves_and_reports_each_response() {
+    let dir = tempfile::tempdir().unwrap();
+    let (hook, received) = webhook(0);
+    let (refusing, _) = webhook(usize::MAX);
+    let urls = [hook, refusing, reserve_address().unwrap()].map(|address| format!("http://{address}/secret-key"));
+    let process = OutriggerProcess::start_accepting(&plan(dir.path(), json!({ "webhooks": urls })), DEADLINE).unwrap();
+    command(&process, &["silence", "add", "alertname=~.+", "--for", "1h", "--reason", "all", "--by", "mina"]);
+    let test = |body: Value| call(process.web, None, "/api/v1/alerts/test", &body);
+    let (status, unknown) = test(json!({ "receiver": "chats[0]" }));
+    assert!(status == 400 && unknown.to_string().contains("webhooks[0], webhooks[1]"), "{unknown}");
+
+    let (_, response) = test(json!({}));
+    assert_eq!(test(json!({ "receiver": "webhooks[1]" })).0, 429);
+    let outcomes = each(&response["results"], |it| format!("{} {} {}", it["is_accepted"], it["status"], it["body"]));
+    assert_eq!(outcomes, json!([r#"false 400 "odd""#, "false null null", "true 200 null"]));
+    assert!(text(&response["results"][2]["reason"]).contains("refused"), "{response}");
+    assert!(!response.to_string().contains("secret-key"), "{response}");
+    let [firing, resolved] = [(); 2].map(|()| received.recv_timeout(DEADLINE).unwrap()["alerts"][0].take());
+    assert_eq!([&firing["status"], &resolved["status"]], ["firing", "resolved"]);
+    assert_eq!(firing["labels"]["alertname"], "TestNotification");
+    assert_eq!(firing["fingerprint"], resolved["fingerprint"]);
+}
+
 mod suite_prometheus {
     use super::*;
+
+    #[test]
+    fn alertmanager_gets_the_times_of_later_and_recurring_silences_and_a_test_that_expires() {
+        let dir = tempfile::tempdir().unwrap();
+        let (_process, manager) = alertmanager(dir.path());
+        let plan = plan(dir.path(), json!({ "alertmanagers": [format!("http://{manager}")] }));
+        let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+        let now = basics::Timestamp::from_seconds(std::time::UNIX_EPOCH.elapsed().unwrap().as_secs().cast_signed());
+        let date = |days: u64| now.saturating_add(Duration::from_secs(days * 86_400)).to_string()[..10].to_owned();
+        let add = |times: &[&str]| {
+            let shared = ["silence", "add", "Fails", "--tz", "Asia/Seoul", "--reason", "backup", "--by", "mina"];
+            command(&process, &[&shared, times].concat())
+        };
+        let nightly = add(&["--hours", "23:00-01:00", "--start", &format!("{} 12:00", date(2))]);
+        add(&["--start", &format!("{} 10:00", date(9)), "--for", "30m"]);
+        let copies = || {
+            each(&read(manager, "/api/v2/silences"), |it| {
+                let state = text(&it["status"]["state"]);
+                if state == "expired" {
+                    state.to_owned()
+                } else {
+                    format!("{} {}", text(&it["startsAt"]), text(&it["endsAt"]))
+                }
+            })
+        };
+        let night = |days| format!("{0}T14:00:00.000Z {0}T16:00:00.000Z", date(days));
+        let later = format!("{0}T01:00:00.000Z {0}T01:30:00.000Z", date(9));
+        wait_for(&json!([night(2), night(3), night(4), later]), copies);
+        let listed = command(&process, &["silence", "list"]);
+        assert!(listed.contains("every mon,tue,wed,thu,fri,sat,sun 23:00-01:00 Asia/Seoul"), "{listed}");
+        command(&process, &["silence", "end", &nightly]);
+        wait_for(&json!([later, "expired", "expired", "expired"]), copies);
+
+        assert!(command(&process, &["test-notification"]).ends_with("accepted, 200 OK"));
+        let test = read(manager, "/api/v2/alerts")[0].take();
+        assert_eq!(test["labels"]["alertname"], "TestNotification");
+        let ends = basics::Timestamp::parse_rfc3339(text(&test["endsAt"])).unwrap();
+        assert!(ends > now && ends < now.saturating_add(Duration::from_secs(600)), "{test}");
+    }
 
     #[test]
     fn a_silence_holds_for_a_webhook_and_in_alertmanager_until_it_is_ended() {

@@ -19,6 +19,7 @@ mod log;
 mod refused;
 mod route;
 mod silence_copies;
+mod test_notification;
 
 use crate::silences::Silences;
 use crate::tenant_label::TENANT_LABEL;
@@ -47,6 +48,7 @@ pub use formats::ChatFormat;
 pub(crate) use log::NotificationLog;
 pub use refused::AlertReceiver;
 pub use route::Route;
+pub use test_notification::TestResult;
 
 /// Longest wait for a response.
 const DEADLINE: Duration = Duration::from_secs(10);
@@ -198,6 +200,8 @@ struct UnsentAlerts {
     is_unreachable: bool,
     /// When a message last failed or was refused, and why.
     last_failure: Option<(Instant, String)>,
+    /// When it last got a test notification.
+    last_test: Option<Instant>,
     /// How long the last response asked to wait.
     retry_after: Duration,
     /// `None` for an Alertmanager, which routes alerts itself.
@@ -349,6 +353,15 @@ enum SendOutcome {
     Refused(String),
     /// It failed, perhaps because of one of these alerts.
     Failed(String),
+}
+
+/// The response of a receiver.
+struct Response {
+    status: StatusCode,
+    /// The start of its body, without the secrets of the URL.
+    excerpt: String,
+    /// How long it asks to wait.
+    retry_after: Duration,
 }
 
 impl Notifier {
@@ -624,6 +637,18 @@ impl Receiver {
     }
 
     async fn post(&self, alerts: &[Alert], timeout: Duration) -> SendOutcome {
+        let Response { status, excerpt, retry_after } = match self.exchange(alerts, timeout).await {
+            Ok(response) => response,
+            Err(outcome) => return outcome,
+        };
+        if !status.is_success() {
+            self.unsent().retry_after = retry_after;
+        }
+        classify_response(status, format!("{status} {excerpt}").trim_end().to_owned())
+    }
+
+    /// Writes one message and sends it. The error says why there is no response.
+    async fn exchange(&self, alerts: &[Alert], timeout: Duration) -> Result<Response, SendOutcome> {
         let external_url = self.unsent().external_url.clone();
         let body = match &self.kind {
             ReceiverKind::Alertmanager => for_alertmanager(alerts, timeout, &external_url).to_string(),
@@ -634,8 +659,8 @@ impl Receiver {
                 let alerts = alerts.to_vec();
                 match tokio::task::spawn_blocking(move || body.render(&alerts, &external_url)).await {
                     Ok(Ok(body)) => body,
-                    Ok(Err(reason)) => return SendOutcome::Refused(reason),
-                    Err(error) => return SendOutcome::Refused(error_chain(&error)),
+                    Ok(Err(reason)) => return Err(SendOutcome::Refused(reason)),
+                    Err(error) => return Err(SendOutcome::Refused(error_chain(&error))),
                 }
             }
         };
@@ -644,7 +669,7 @@ impl Receiver {
             headers.into_iter().fold(Request::post(&self.url), |request, (name, text)| request.header(name, text));
         let request = match request.body(Full::new(Bytes::from(body))) {
             Ok(request) => request,
-            Err(error) => return SendOutcome::Later(error_chain(&error)),
+            Err(error) => return Err(SendOutcome::Later(error_chain(&error))),
         };
         match tokio::time::timeout(DEADLINE, self.client.request(request)).await {
             Ok(Ok(response)) => {
@@ -652,15 +677,13 @@ impl Receiver {
                 let first = tokio::time::timeout(DEADLINE, body.frame()).await.ok().flatten();
                 let mut excerpt = first.and_then(|frame| frame.ok()?.into_data().ok()).unwrap_or_default();
                 excerpt.truncate(RESPONSE_BYTES_MAX);
-                if !status.is_success() {
-                    self.unsent().retry_after = retry_after(&headers, &excerpt);
-                }
-                let excerpt = without_secrets(String::from_utf8_lossy(&excerpt).into_owned(), &self.url);
-                let excerpt = &excerpt[..excerpt.floor_char_boundary(REASON_BYTES_MAX)];
-                classify_response(status, format!("{status} {excerpt}").trim_end().to_owned())
+                let retry_after = retry_after(&headers, &excerpt);
+                let mut excerpt = without_secrets(String::from_utf8_lossy(&excerpt).into_owned(), &self.url);
+                excerpt.truncate(excerpt.floor_char_boundary(REASON_BYTES_MAX));
+                Ok(Response { status, excerpt, retry_after })
             }
-            Ok(Err(error)) => SendOutcome::Later(error_chain(&error)),
-            Err(_) => SendOutcome::Later(format!("no response within {} s", DEADLINE.as_secs())),
+            Ok(Err(error)) => Err(SendOutcome::Later(error_chain(&error))),
+            Err(_) => Err(SendOutcome::Later(format!("no response within {} s", DEADLINE.as_secs()))),
         }
     }
 }

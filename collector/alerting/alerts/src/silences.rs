@@ -2,14 +2,17 @@
 //!
 //! Always true:
 //! - a silence has an end and a reason, and matches as it does in Alertmanager;
+//! - it applies from its start to its end, or with a [`Recurrence`] during the occurrences between the two;
 //! - a tenant's silence applies only to that tenant's alerts. One that was made in an Alertmanager applies as it does
 //!   there;
 //! - an alert that ends while it is silenced is not announced as resolved, even after the silence has ended.
 //!
 //! Start at [`Silences::add`] and [`SilenceSnapshot::is_muted`].
 
+mod recurrence;
 mod validation;
 
+pub use recurrence::Recurrence;
 pub use validation::NewSilence;
 
 use crate::limits::{
@@ -28,10 +31,14 @@ use serde::{Deserialize, Serialize};
 use service::ApiError;
 use service::tenant_file::{Entries, Entry, TenantFile, put_text};
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use tokio::sync::watch;
+
+/// The bit in the stored number of matchers that says that a recurrence follows them.
+const HAS_RECURRENCE: u8 = 0x80;
 
 /// A label matcher, as in Alertmanager's API. A missing label has an empty value.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -137,6 +144,8 @@ pub struct Silence {
     pub starts_ms: i64,
     /// Exclusive. Ending a silence sets it to that moment.
     pub ends_ms: i64,
+    /// Limits it to some hours of each week.
+    pub recurrence: Option<Recurrence>,
     /// Its author.
     pub by: String,
     /// The author's comment.
@@ -145,7 +154,23 @@ pub struct Silence {
 
 impl Silence {
     pub(crate) fn is_active(&self, time_ms: i64) -> bool {
-        (self.starts_ms..self.ends_ms).contains(&time_ms)
+        self.periods_within(time_ms..time_ms + 1).next().is_some()
+    }
+
+    /// The periods in which it applies and that end after a time, in order. Only a recurring silence has more than one.
+    pub fn periods_after(&self, time_ms: i64) -> impl Iterator<Item = Range<i64>> {
+        self.periods_within(time_ms..self.ends_ms)
+    }
+
+    /// The periods that overlap a range.
+    fn periods_within(&self, range_ms: Range<i64>) -> impl Iterator<Item = Range<i64>> {
+        let overlap_ms = range_ms.start.max(self.starts_ms)..range_ms.end.min(self.ends_ms);
+        let periods: Box<dyn Iterator<Item = Range<i64>>> = match self.recurrence {
+            _ if overlap_ms.is_empty() => Box::new(std::iter::empty()),
+            Some(recurrence) => Box::new(recurrence.occurrences(overlap_ms)),
+            None => Box::new(std::iter::once(self.starts_ms..self.ends_ms)),
+        };
+        periods.map(|period| period.start.max(self.starts_ms)..period.end.min(self.ends_ms))
     }
 }
 
@@ -163,11 +188,15 @@ impl Entry for Silence {
             put_text(out, text);
         }
         out.extend([self.starts_ms.to_le_bytes(), self.ends_ms.to_le_bytes()].as_flattened());
-        out.push(u8::try_from(self.matchers.0.len()).expect("a silence has at most SILENCE_MATCHERS_MAX matchers"));
+        let count = u8::try_from(self.matchers.0.len()).expect("a silence has at most SILENCE_MATCHERS_MAX matchers");
+        out.push(if self.recurrence.is_some() { count | HAS_RECURRENCE } else { count });
         for (matcher, _) in self.matchers.0.iter() {
             put_text(out, &matcher.name);
             put_text(out, &matcher.value);
             out.push(u8::from(matcher.is_regex) | u8::from(!matcher.is_equal) << 1);
+        }
+        if let Some(recurrence) = &self.recurrence {
+            recurrence.write(out);
         }
     }
 
@@ -177,14 +206,16 @@ impl Entry for Silence {
         let reason = input.text()?.to_owned();
         let starts_ms = input.i64()?;
         let ends_ms = input.i64()?;
-        let matchers = (0..input.u8()?).map(|_| {
+        let count = input.u8()?;
+        let matchers = (0..count & !HAS_RECURRENCE).map(|_| {
             let name = input.text()?.to_owned();
             let value = input.text()?.to_owned();
             let kind = input.u8()?;
             (kind < 4).then_some(Matcher { name, value, is_regex: kind & 1 != 0, is_equal: kind & 2 == 0 })
         });
         let matchers = Matchers::compile(matchers.collect::<Option<_>>()?).ok()?;
-        Some(Silence { id, matchers, starts_ms, ends_ms, by, reason })
+        let recurrence = if count & HAS_RECURRENCE == 0 { None } else { Some(Recurrence::read(input)?) };
+        Some(Silence { id, matchers, starts_ms, ends_ms, recurrence, by, reason })
     }
 
     /// Texts count eight times, for their copies here and in the lists of Alertmanagers.
@@ -243,7 +274,7 @@ impl Silences {
         })
     }
 
-    /// Ends a silence now, unless it has ended. Blocks for the disk.
+    /// Ends a silence now, unless it has ended. One that has not started never will. Blocks for the disk.
     pub fn end(&self, tenant: &TenantName, id: &str) -> Result<(), ApiError> {
         let now_ms = self.now_ms();
         self.file.change(tenant, |silences| {
@@ -308,8 +339,8 @@ impl SilenceSnapshot {
     /// The active silence of these labels that lasts longest.
     pub fn silencing(&self, tenant: &TenantName, labels: &LabelSet) -> Option<&Silence> {
         let all = self.for_tenant(tenant).map(|(silence, _)| silence);
-        all.filter(|silence| silence.is_active(self.now_ms) && silence.matchers.matches(labels))
-            .max_by_key(|silence| silence.ends_ms)
+        all.filter(|silence| silence.matchers.matches(labels) && silence.is_active(self.now_ms))
+            .max_by_key(|silence| silence.periods_after(self.now_ms).next().map(|period| period.end))
     }
 
     /// Whether this state of an alert is kept from webhooks and chats. Its labels are those that are sent.
@@ -317,8 +348,8 @@ impl SilenceSnapshot {
         let ended_ms = if let AlertState::Resolved { at_ms } = alert.state { at_ms } else { self.now_ms };
         tenant_from_labels(&alert.labels).is_some_and(|tenant| {
             self.for_tenant(&tenant).any(|(silence, _)| {
-                (silence.is_active(self.now_ms) || silence.is_active(ended_ms))
-                    && silence.matchers.matches(&alert.labels)
+                silence.matchers.matches(&alert.labels)
+                    && (silence.is_active(self.now_ms) || silence.is_active(ended_ms))
             })
         })
     }

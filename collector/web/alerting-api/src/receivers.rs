@@ -1,19 +1,32 @@
-//! `/api/v1/alerts/receivers` and `/api/v1/alerts/retry`: the state of each receiver, and resending what it refused.
+//! `/api/v1/alerts/receivers`, `retry` and `test`: the state of each receiver, resending what it refused, and testing it.
 
-use alerts::{AlertReceiver, AlertReceivers};
+use alerts::{AlertReceiver, AlertReceivers, RuleRegistry, TestResult};
 use api_core::access::Access;
-use api_core::state::Routes;
-use api_types::alerting::{AlertReceiverList, RetriedAlerts};
+use api_core::state::{QueryState, Routes};
+use api_types::alerting::{AlertReceiverList, RetriedAlerts, TestResults};
 use axum::Json;
 use axum::extract::FromRef;
-use axum::extract::State;
+use axum::extract::{Request, State};
 use http::StatusCode;
+use schemars::JsonSchema;
+use serde::Deserialize;
 use service::ApiError;
 use service::Scope;
 use service::openapi::Operation;
+use service::telemetry::AUDIT_TARGET;
+use std::sync::Arc;
+
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct TestRequest {
+    /// The name of one receiver, or its first word, such as `chats[0]`. Without it, all receivers are tested.
+    receiver: Option<String>,
+}
 
 pub(crate) fn declare<S: Clone + Send + Sync + 'static>(routes: &mut Routes<S>)
 where
+    QueryState: FromRef<S>,
+    Arc<RuleRegistry>: FromRef<S>,
     AlertReceivers: FromRef<S>,
 {
     let operation =
@@ -31,6 +44,17 @@ where
         )
         .json::<RetriedAlerts>(202, "The requests are queued.");
     routes.add(operation.needs(Scope::Admin), retry);
+
+    let operation = Operation::post("/api/v1/alerts/test", "Sends a test notification")
+        .named("alerts", "send_test_notification")
+        .description(
+            "The alert `TestNotification` bypasses silences and `match`, and resolves by itself. A receiver can be \
+             tested once in ten seconds.",
+        )
+        .body::<TestRequest>()
+        .json::<TestResults<TestResult>>(200, "What each receiver responded, even if it refused the test.")
+        .errors(&[400, 413, 429]);
+    routes.add(operation.needs(Scope::Alerts), send_test);
 }
 
 async fn show(
@@ -47,4 +71,24 @@ async fn retry(
 ) -> Result<(StatusCode, Json<RetriedAlerts>), ApiError> {
     access.require(Scope::Admin)?;
     Ok((StatusCode::ACCEPTED, Json(RetriedAlerts { retried: receivers.retry() })))
+}
+
+async fn send_test(
+    State(state): State<QueryState>,
+    State(book): State<Arc<RuleRegistry>>,
+    State(receivers): State<AlertReceivers>,
+    access: Access,
+    request: Request,
+) -> Result<Json<TestResults<TestResult>>, ApiError> {
+    let TestRequest { receiver } = state.read_change(&access, Scope::Alerts, request, "a test request").await?;
+    let alert = book.test_alert(access.tenant(), state.clock.now().as_millis());
+    let mut results = receivers.send_test(receiver.as_deref(), alert).await?;
+    tracing::info!(target: AUDIT_TARGET, tenant = %access.tenant(), caller = access.name(), receiver, "test notification sent");
+    // All tenants share the receivers, and a body may describe the operator's account.
+    if !access.allows(Scope::Admin) {
+        for result in &mut results {
+            result.body = None;
+        }
+    }
+    Ok(Json(TestResults { results }))
 }

@@ -125,3 +125,10 @@ pub struct AlertReceiverList<R> {
 pub struct RetriedAlerts {
     pub retried: usize,
 }
+
+/// `T` is a `TestResult` of the crate `alerts`.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct TestResults<T> {
+    /// In the order of the configuration.
+    pub results: Vec<T>,
+}

@@ -14,6 +14,8 @@ pub struct SilenceId {
 pub struct AddedSilence {
     pub id: String,
     pub until: Time,
+    /// The first period in which it applies.
+    pub period: SilencePeriod,
     /// How many pending and firing alerts it matches now.
     pub alerts: usize,
 }
@@ -30,6 +32,10 @@ pub struct ShownSilence<M> {
     pub matchers: Vec<M>,
     pub since: Time,
     pub until: Time,
+    /// The weekly schedule of a recurring silence.
+    pub repeat: Option<SilenceSchedule>,
+    /// The current period in which it applies, or else the next one.
+    pub period: SilencePeriod,
     pub by: String,
     pub reason: String,
     /// How many pending and firing alerts it matches.
@@ -38,4 +44,24 @@ pub struct ShownSilence<M> {
     pub made_in: Option<String>,
     /// The Alertmanagers that have not confirmed the silence yet. They are retried every ten seconds.
     pub missing_in: Vec<String>,
+}
+
+/// The whole time of a silence, or one occurrence of a recurring one.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct SilencePeriod {
+    pub start: Time,
+    pub end: Time,
+    /// Whether it has started.
+    pub is_active: bool,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct SilenceSchedule {
+    /// The days on which an occurrence starts, as `mon` to `sun`.
+    pub days: Vec<String>,
+    /// A time of day, such as `22:00`.
+    pub from: String,
+    /// If it is not after `from`, it is on the next day.
+    pub to: String,
+    pub time_zone: String,
 }

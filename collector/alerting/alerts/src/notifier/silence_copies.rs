@@ -1,4 +1,5 @@
-//! Keeps one copy of each active silence in an Alertmanager, and reads the silences that were made there.
+//! Keeps one copy of each silence in an Alertmanager, and reads the silences that were made there. An Alertmanager has no
+//! recurring silences, so it gets a copy of each of the next few occurrences.
 //!
 //! Nothing about the copies is saved here. Each round lists the Alertmanager's silences and repairs the difference, so
 //! an outage, a restart of either side and lost storage are all the same case. A copy is known by the last line of its
@@ -7,7 +8,7 @@
 //! Start at [`plan`].
 
 use super::{AlertReceivers, DEADLINE, REASON_BYTES_MAX, Receiver, ReceiverKind};
-use crate::limits::{FOREIGN_SILENCES_BYTES_MAX, FOREIGN_SILENCES_MAX, SILENCE_KEPT};
+use crate::limits::{FOREIGN_SILENCES_BYTES_MAX, FOREIGN_SILENCES_MAX, SILENCE_KEPT, SILENCE_OCCURRENCES_COPIED};
 use crate::silences::{Matcher, Matchers, Silence, SilenceSnapshot, Silences};
 use basics::{TenantName, Timestamp, error_chain, millis};
 use bytes::Bytes;
@@ -17,6 +18,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use service::json::Time;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -28,6 +30,8 @@ const ROUND_PAUSE: Duration = Duration::from_millis(250);
 /// Before it creates copies, each Alertmanager waits this much longer than the one before. In a cluster they arrive
 /// meanwhile.
 const GOSSIP_WAIT: Duration = Duration::from_secs(2);
+/// How far the clock of an Alertmanager may be ahead.
+const CLOCK_SKEW_MS: i64 = 60_000;
 /// What stands before and after the id in the comment of a copy.
 const MARK: (&str, &str) = ("\n\nOutrigger silence ", "; end it there.");
 
@@ -56,40 +60,56 @@ struct Plan {
     create: Vec<(String, Value)>,
     /// The ids of copies that are doubled or edited, or whose silences have ended.
     expire: Vec<String>,
-    /// The ids of our silences that have a copy.
+    /// The ids of our silences that have all their copies.
     copied: BTreeSet<String>,
     foreign: Vec<Silence>,
 }
 
+/// One of our silences, and those of its next periods for which no copy has been found.
+struct Original<'a> {
+    tenant: &'a TenantName,
+    silence: &'a Silence,
+    uncopied: Vec<Range<i64>>,
+}
+
 fn plan(mut listed: Vec<ListedSilence>, ours: &SilenceSnapshot) -> Plan {
-    let local =
-        ours.own.iter().flat_map(|(tenant, all)| all.iter().map(move |silence| (&*silence.id, (tenant, silence))));
-    let local: BTreeMap<_, _> = local.collect();
+    let mut originals = BTreeMap::new();
+    for (tenant, silences) in ours.own.iter() {
+        for silence in silences.iter() {
+            let uncopied = silence.periods_after(ours.now_ms).take(SILENCE_OCCURRENCES_COPIED).collect();
+            originals.insert(&*silence.id, Original { tenant, silence, uncopied });
+        }
+    }
     let mut plan = Plan::default();
     // Of doubled copies, every member of a cluster keeps the same one.
     listed.sort_by(|left, right| left.id.cmp(&right.id));
     let mut foreign = Vec::new();
     for single_silence in listed {
         let marked = single_silence.comment.strip_suffix(MARK.1).and_then(|text| text.rsplit_once(MARK.0));
-        match marked.and_then(|(_, id)| local.get(id)) {
-            None => foreign.push(single_silence),
-            Some(_) if single_silence.status.state == "expired" => {}
-            Some((tenant, silence))
-                if silence.ends_ms > ours.now_ms
-                    && single_silence.is_copy_of(tenant, silence)
-                    && plan.copied.insert(silence.id.clone()) => {}
-            Some(_) => plan.expire.push(single_silence.id),
+        let Some(original) = marked.and_then(|(_, id)| originals.get_mut(id)) else {
+            foreign.push(single_silence);
+            continue;
+        };
+        if single_silence.status.state == "expired" {
+            continue;
+        }
+        match original.uncopied.iter().position(|period| single_silence.covers(period, ours.now_ms)) {
+            Some(index) if single_silence.has_matchers_of(original) => _ = original.uncopied.remove(index),
+            Some(_) | None => plan.expire.push(single_silence.id),
         }
     }
     // Only those that are kept are compiled.
     foreign.retain(|silence| silence.ends_ms() > Some(ours.now_ms - millis(SILENCE_KEPT)));
     foreign.sort_by_cached_key(|silence| std::cmp::Reverse(silence.ends_ms()));
     plan.foreign = foreign.into_iter().take(FOREIGN_SILENCES_MAX).filter_map(ListedSilence::into_silence).collect();
-    for (tenant, silence) in local.into_values() {
-        if silence.ends_ms > ours.now_ms && !plan.copied.contains(&silence.id) {
+    for Original { tenant, silence, uncopied } in originals.into_values() {
+        if uncopied.is_empty() {
+            plan.copied.insert(silence.id.clone());
+        }
+        for period in uncopied {
             let body = json!({
                 "matchers": matchers_of_copy(tenant, silence),
-                "startsAt": Time::from_unix_ms(silence.starts_ms), "endsAt": Time::from_unix_ms(silence.ends_ms),
+                "startsAt": Time::from_unix_ms(period.start), "endsAt": Time::from_unix_ms(period.end),
                 "createdBy": silence.by, "comment": format!("{}{}{}{}", silence.reason, MARK.0, silence.id, MARK.1),
             });
             plan.create.push((silence.id.clone(), body));
@@ -112,11 +132,17 @@ impl ListedSilence {
         if self.ends_at.as_str() > "2262" { Some(i64::MAX) } else { unix_ms(&self.ends_at) }
     }
 
-    /// A copy that is edited in the Alertmanager keeps its comment, but may silence other alerts or end at another time.
-    fn is_copy_of(&self, tenant: &TenantName, silence: &Silence) -> bool {
-        let wanted = matchers_of_copy(tenant, silence);
-        self.ends_ms() == Some(silence.ends_ms)
-            && self.matchers.iter().all(|matcher| wanted.contains(matcher))
+    /// Whether it mutes during this period. An Alertmanager replaces a start in the past with the time of creation.
+    fn covers(&self, period_ms: &Range<i64>, now_ms: i64) -> bool {
+        let have_both_started = self.status.state == "active" && period_ms.start <= now_ms + CLOCK_SKEW_MS;
+        self.ends_ms() == Some(period_ms.end)
+            && (have_both_started || unix_ms(&self.starts_at) == Some(period_ms.start))
+    }
+
+    /// A copy that is edited in the Alertmanager keeps its comment, but may silence other alerts.
+    fn has_matchers_of(&self, original: &Original<'_>) -> bool {
+        let wanted = matchers_of_copy(original.tenant, original.silence);
+        self.matchers.iter().all(|matcher| wanted.contains(matcher))
             && wanted.iter().all(|matcher| self.matchers.contains(matcher))
     }
 
@@ -125,6 +151,7 @@ impl ListedSilence {
         Some(Silence {
             starts_ms: unix_ms(&self.starts_at)?,
             ends_ms: self.ends_ms()?,
+            recurrence: None,
             id: self.id,
             matchers: Matchers::compile(self.matchers).ok()?,
             by: self.created_by,
@@ -183,9 +210,15 @@ impl Receiver {
         for id in plan.expire {
             outcome = outcome.and(self.call(Method::DELETE, &format!("silence/{id}"), String::new()).await?.map(drop));
         }
-        for (id, body) in plan.create {
-            let created = self.call(Method::POST, "silences", body.to_string()).await?;
-            outcome = outcome.and(created.map(|_| self.unsent().copied_silences.extend([id])));
+        for copies in plan.create.chunk_by(|left, right| left.0 == right.0) {
+            let mut created = Ok(());
+            for (_, body) in copies {
+                created = created.and(self.call(Method::POST, "silences", body.to_string()).await?.map(drop));
+            }
+            if created.is_ok() {
+                self.unsent().copied_silences.insert(copies[0].0.clone());
+            }
+            outcome = outcome.and(created);
         }
         Ok(outcome)
     }
@@ -224,3 +257,6 @@ impl Receiver {
             .unwrap_or_else(|_| Err(format!("no response within {} s", DEADLINE.as_secs())))
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use testkit::faulty_disk::{Fault, FaultyDisk, UnsyncedFate};
 
 pub(crate) const DIR: &str = "/data";
-const HOUR_MS: i64 = 3_600_000;
+pub(crate) const HOUR_MS: i64 = 3_600_000;
 
 #[derive(Debug, Default)]
 pub(crate) struct SetClock(AtomicI64);
@@ -50,7 +50,7 @@ fn tenant(name: &str) -> TenantName {
     name.parse().unwrap()
 }
 
-fn checked(body: Value) -> Result<Silence, String> {
+pub(crate) fn checked(body: Value) -> Result<Silence, String> {
     serde_json::from_value::<NewSilence>(body).unwrap().checked(None, 0).map_err(|error| error.into_parts().1)
 }
 
@@ -94,6 +94,10 @@ fn a_silence_needs_an_end_a_reason_an_author_and_a_matcher_that_selects() {
         ("for", json!("91d"), "must end within"),
         ("for", json!("0s"), "must end within"),
         ("until", json!("1970-01-02T00:00:00Z"), "either `for`"),
+        ("start", json!("tomorrow"), "must start within a year"),
+        ("start", json!("1971-02-01T00:00:00Z"), "must start within a year"),
+        ("start", json!("1969-12-31T22:00:00Z"), "would already have ended"),
+        ("repeat", json!({ "days": ["mon"], "from": "01:00", "to": "02:00", "time_zone": "UTC" }), "first occurrence"),
         ("reason", json!("  "), "reason must be"),
         ("by", Value::Null, "by must be"),
         ("matchers", json!([]), "must not match an empty value"),
@@ -128,6 +132,45 @@ fn after_a_silence_a_firing_alert_is_announced_and_an_end_within_it_is_not() {
     let states =
         [AlertState::Firing, AlertState::Resolved { at_ms: HOUR_MS - 1 }, AlertState::Resolved { at_ms: HOUR_MS }];
     assert_eq!(states.map(|state| is_muted(&silences, "job=cart", state)), [false, true, false]);
+}
+
+/// The hours of the first three days in which an alert is muted, before and after a restart.
+fn muted_hours(mut body: Value) -> Vec<i64> {
+    body["matchers"] = json!([{ "name": "job", "value": "cart" }]);
+    body["reason"] = json!("backup");
+    body["by"] = json!("mina");
+    let disk = disk();
+    let clock = clock();
+    open(&disk, clock.clone()).add(&TenantName::default_tenant(), checked(body).unwrap()).unwrap();
+    let restarted = open(&disk, clock.clone());
+    let mut hours = Vec::new();
+    for hour in 0..72 {
+        clock.0.store(hour * HOUR_MS, Ordering::Relaxed);
+        if is_muted(&restarted, "job=cart", AlertState::Firing) {
+            hours.push(hour);
+        }
+    }
+    hours
+}
+
+#[test]
+fn a_silence_mutes_only_from_its_start_and_during_its_occurrences() {
+    assert_eq!(muted_hours(json!({ "start": "1970-01-01T05:00:00Z", "for": "2h" })), [5, 6]);
+    assert_eq!(muted_hours(json!({ "start": "1969-12-31T23:00:00Z", "for": "2h" })), [0]);
+    let repeat = json!({ "days": ["thu-fri"], "from": "23:00", "to": "02:00", "time_zone": "Asia/Seoul" });
+    assert_eq!(muted_hours(json!({ "repeat": repeat })), [14, 15, 16, 38, 39, 40]);
+    assert_eq!(muted_hours(json!({ "repeat": repeat, "start": "1970-01-01T16:00:00Z", "for": "23h" })), [16, 38]);
+}
+
+#[test]
+fn a_silence_that_is_ended_before_its_start_never_mutes() {
+    let clock = clock();
+    let silences = open(&disk(), clock.clone());
+    let silence = Silence { starts_ms: HOUR_MS, ends_ms: 2 * HOUR_MS, ..silence_for_job("cart") };
+    silences.add(&TenantName::default_tenant(), silence.clone()).unwrap();
+    silences.end(&TenantName::default_tenant(), &silence.id).unwrap();
+    clock.0.store(HOUR_MS, Ordering::Relaxed);
+    assert!(!is_muted(&silences, "job=cart", AlertState::Firing));
 }
 
 #[test]
@@ -222,4 +265,15 @@ fn a_silence_of_an_alertmanager_is_not_shown_to_every_tenant_that_it_allows() {
             "{value}"
         );
     }
+}
+
+#[test]
+fn the_sample_with_recurring_silences_opens() {
+    let disk = disk();
+    disk.put(&Path::new(DIR).join(Silence::FILE), include_bytes!("../../../../../tests/formats/silences-1/silences"));
+    let all = open(&disk, clock()).file.for_tenant(&TenantName::default_tenant()).unwrap();
+    let weekly = all[0].recurrence.unwrap();
+    assert_eq!(weekly.days(), ["sat", "sun"]);
+    assert_eq!([weekly.start_time(), weekly.end_time(), weekly.zone().to_string()], ["23:00", "01:00", "Asia/Seoul"]);
+    assert_eq!((all[1].recurrence, all[1].ends_ms - all[1].starts_ms), (None, 2 * HOUR_MS));
 }

@@ -1,10 +1,12 @@
-// The form that silences an alert, and the details of a silence.
+// The list of silences, the details of one, and the form that silences an alert.
 import { useState } from 'preact/hooks';
 import type { ApiError } from '../../api/client';
 import { count } from '../../frame/figures';
-import { dateTime } from '../../frame/time';
-import { SilenceForm } from '../../components/silence-form';
+import { change, param } from '../../frame/router';
+import { dateTime, written } from '../../frame/time';
+import { SilenceForm, silenceText } from '../../components/silence-form';
 import { translated } from '../../lib/error-messages';
+import { DAYS, matchersText } from '../../lib/silences';
 import { alter, type Alert, type Alerting, type Rule, type Silence } from './calls';
 import { text } from './texts';
 
@@ -16,9 +18,9 @@ export function useChange() {
   const [state, setState] = useState<'idle' | 'busy' | ApiError>('idle');
   return {
     isBusy: state === 'busy',
-    run: (...change: Parameters<typeof alter>) => {
+    run: (...request: Parameters<typeof alter>) => {
       setState('busy');
-      alter(...change).then(() => setState('idle'), setState);
+      alter(...request).then(() => setState('idle'), setState);
     },
     failure: typeof state === 'object' && (
       <span class="error-text" role="alert">
@@ -45,16 +47,53 @@ export function SilenceAlert({ alert, rule, all }: { alert: Alert | undefined; r
   );
 }
 
+export function Silences({ all }: { all: Alerting }) {
+  const isAdding = param('new') !== '';
+  const setAdding = (isOpen: boolean) => change({ new: isOpen ? '1' : null }, 'replace');
+  return (
+    <div class="aside">
+      <p>
+        {all.silences.length === 0 && `${text().noSilences} `}
+        <button type="button" class="act" aria-expanded={isAdding} onClick={() => setAdding(!isAdding)}>
+          {text().newSilence}
+        </button>
+      </p>
+      {isAdding && <SilenceForm caller={all.caller} mayChange={all.may_change} onCreated={() => setAdding(false)} />}
+      <ul>
+        {all.silences.map((silence) => (
+          <li key={silence.id}>
+            <code>{matchersText(silence.matchers)}</code> {timesText(silence)} · {text().matched(count(silence.alerts))}
+            <Why silence={silence} all={all} />
+          </li>
+        ))}
+      </ul>
+    </div>
+  );
+}
+
+/** The current or next period of a silence, and its schedule. */
+function timesText({ period, repeat, until }: Silence): string {
+  const times = period.is_active
+    ? text().until(when(period.end))
+    : text().scheduled(when(period.start), when(period.end));
+  if (!repeat) return times;
+  const days = DAYS.filter((day) => repeat.days.includes(day)).map((day) => silenceText().days[day]);
+  const hours = `${repeat.from}–${repeat.to} ${repeat.time_zone}`;
+  const lastDay = written(Date.parse(until)).slice(0, 10);
+  return `${times} · ${text().repeats(days.length === DAYS.length ? '' : days.join(', '), hours, lastDay)}`;
+}
+
 export function Why({ silence, all }: { silence: Silence; all: Alerting }) {
   const { isBusy, run, failure } = useChange();
+  const { by, since, reason, repeat, period } = silence;
   return (
     <p class="remark why">
-      {text().why(silence.by, when(silence.since), silence.reason)}{' '}
+      {period.is_active && !repeat ? text().why(by, when(since), reason) : text().whyScheduled(by, reason)}{' '}
       {silence.made_in
         ? text().madeIn(silence.made_in)
         : all.may_change && (
             <button type="button" class="act" disabled={isBusy} onClick={() => run('silences/end', { id: silence.id })}>
-              {text().end}
+              {repeat ? text().endAll : period.is_active ? text().end : text().cancel}
             </button>
           )}
       {silence.missing_in.length > 0 && ` ${text().missingIn(silence.missing_in.join(', '))}`}
