@@ -547,6 +547,18 @@ pub(crate) const SUITES: &[Suite] = &[
         ..USUAL
     },
     Suite {
+        name: "sloth",
+        summary: "the ratios and alerts of SLOs, beside those of Sloth's rules on the same traffic",
+        // The build of Sloth does not fit the hour of `--all`.
+        tier: Tier::Nightly,
+        budget: seconds(120),
+        installation: seconds(300),
+        subjects: &["rules"],
+        needs: &[MICROMAMBA, SLOTH],
+        steps: &[Step::Tests(UNITS)],
+        ..USUAL
+    },
+    Suite {
         name: "macos",
         summary: "code and tests compile for macOS; nothing is linked or run",
         // It compiles every crate once more.

@@ -3,10 +3,12 @@
 use super::{Fleet, process_name};
 use crate::calls::{ask, eventually, gauge, post, send_json};
 use crate::endings::{start_ready, stopped_cleanly};
+use crate::rules::slos::{budgets, send_requests};
 use crate::rules::webhook;
 use serde_json::{Value, json};
 use std::fs;
 use std::sync::mpsc::Receiver;
+use std::time::Duration;
 use testkit::DEADLINE;
 use testkit::outrigger_process::OutriggerProcess;
 
@@ -140,6 +142,25 @@ fn views_silences_and_rules_that_are_saved_at_one_collector_hold_on_all() {
             ask(process, "/api/v1/views")["views"].as_array().unwrap().len() == 2
                 && ask(process, "/api/v1/silences")["silences"][0]["reason"] == "known"
                 && ask(process, "/api/v1/rules/saved")["yaml"].to_string().contains("Fails")
+        });
+    }
+}
+
+#[test]
+fn an_slo_counts_the_requests_of_all_collectors_and_burns_on_all() {
+    let fleet = Fleet::for_one_server();
+    let [a, b] = ["a", "b"].map(|name| {
+        let mut plan = fleet.plan(name);
+        plan.collector_yaml.push_str("  rules: { interval: 1s }\n");
+        start_ready(&plan)
+    });
+    for (process, minutes, bad) in [(&a, 3_000, 0), (&b, 20, 0), (&a, 4, 0), (&a, 2, 60)] {
+        send_requests(process, Duration::from_secs(minutes * 60), bad);
+    }
+    post(&b, "/api/v1/slos/add", &json!({ "service": "shop", "objective": 99, "latency": "300ms" }));
+    for process in [&a, &b] {
+        eventually(process, "shown the SLO", || {
+            budgets(process) == json!(["shop-latency-300ms fast_burn 60/400 -1400"])
         });
     }
 }

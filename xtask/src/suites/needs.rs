@@ -69,6 +69,7 @@ pub(super) const CLUSTER_AGENTS: Need =
     Script("tests/real-input/kubernetes/prepare-agents.sh", "the OpenTelemetry Collector and kube-state-metrics");
 pub(super) const PROMETHEUS_3: Need =
     Script("tests/real-input/discovery/prepare.sh", "Prometheus 3 with discovery for Kubernetes");
+pub(super) const SLOTH: Need = Script("tests/real-input/sloth/prepare.sh", "Sloth, and the rules that it generates");
 pub(super) const REAL_SENDERS: Need =
     Script("tests/real-input/prepare.sh", "Envoy, SDKs for Python and Node, DuckDB, and schema checkers");
 pub(super) const CACHE_CLIENTS: Need =

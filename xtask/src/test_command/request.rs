@@ -16,7 +16,7 @@ pub(crate) struct Request {
     /// Suites, or the groups `durability` and `nightly`. Without any, runs `default`, which needs only Rust and a C compiler
     #[arg(value_name = "SUITE", value_parser = suite_or_group)]
     named: Vec<&'static str>,
-    /// Run every suite but `macos`, in its short form. Suites that have passed on the same files are not repeated
+    /// Run every suite but `sloth` and `macos`, in its short form. Suites that have passed on the same files are not repeated
     #[arg(long = "all")]
     is_all: bool,
     /// Repeat the suites that have passed on the same files

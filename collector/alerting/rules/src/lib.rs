@@ -8,13 +8,15 @@
 //! - an alert keeps its start across reloads and restarts;
 //! - nothing here reads a clock, sends anything or opens a file: time, answers and the sink for samples are passed in.
 //!
-//! Start at [`RuleFile::parse`], [`RuleSet`] and [`Group::evaluate`]. [`Backtest`] runs rules over the past.
+//! Start at [`RuleFile::parse`], [`RuleSet`] and [`Group::evaluate`]. [`Backtest`] runs rules over the past, and an [`Slo`]
+//! writes its own.
 
 mod error;
 mod file;
 mod log_metric;
 mod notation;
 mod querier;
+pub mod query_text;
 mod rule;
 mod search;
 mod url;
@@ -30,6 +32,7 @@ mod backtest;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
 mod limits;
+mod slo;
 mod unit_test;
 
 pub use alert::{Alert, AlertState, RESEND_INTERVAL, fingerprint};
@@ -45,6 +48,9 @@ pub use rule::{AlertRule, InvalidRule, Rule, RuleKind, RuleQuery};
 pub use rule_set::{ALERT_STATE_FORMAT, RuleSet};
 pub use search::{
     Arrivals, Curves, GroupTexts, LogSeries, Records, Search, SearchRequest, Sequences, Table, TableCell,
+};
+pub use slo::{
+    Counts, ErrorBudget, FAST_BURN_ALERT, Indicator, RequestHistory, SLO_PERIOD, SLOW_BURN_ALERT, Slo, SloConfig, SloError, SummaryLanguage,
 };
 pub use template::{External, Notification, Template, TemplateError, strip_markup};
 pub use unit_test::{TestFile, TestReport};

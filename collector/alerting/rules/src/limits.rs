@@ -87,3 +87,9 @@ pub(crate) const BACKTEST_UNMATCHED_MAX: usize = 5;
 pub(crate) const CURVE_POINTS: i64 = 240;
 /// The same for a search that needs a query of its own for each evaluation.
 pub(crate) const CURVE_QUERIES: i64 = 30;
+
+/// The name of an SLO, and its service, route and environment. Longer ones are refused.
+pub(crate) const SLO_NAME_CHARS_MAX: usize = 120;
+pub(crate) const SLO_TEXT_CHARS_MAX: usize = 256;
+/// The highest latency threshold of an SLO.
+pub(crate) const SLO_LATENCY_MAX: Duration = Duration::from_secs(3_600);

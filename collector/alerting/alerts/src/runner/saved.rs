@@ -1,4 +1,4 @@
-//! Evaluates the rules that tenants have saved, on a thread of its own, so that the rule files never wait for them.
+//! Evaluates the rules and the SLOs that tenants have saved, on a thread of its own, so that the rule files never wait for them.
 //!
 //! Always true:
 //! - tenants take turns, one search each. After its turn a tenant rests for several times as long, whether the time went
@@ -9,6 +9,7 @@ use super::leadership::HandOver;
 use super::published::{self, Health, PublishedState};
 use super::{AlertFile, Evaluator, Leadership, POLL_INTERVAL};
 use crate::saved_rules::{SAVED_RULES_FILE, SavedRule};
+use crate::slos::{SAVED_SLOS_FILE, SavedSlo};
 use basics::{ByteReader, StateFormat, TenantName};
 use rules::{ALERT_STATE_FORMAT, RuleFile, RuleSet};
 use service::StopFlag;
@@ -29,8 +30,9 @@ const PAUSE_MIN: Duration = Duration::from_millis(1);
 /// Arrivals of records change the state all the time. Without a notification it is saved only this often.
 const SAVE_INTERVAL: Duration = Duration::from_secs(5);
 /// A tenant's changes wait while it has more alerts than this. Ends are resent for 15 minutes, so a tenant that keeps
-/// adding and removing rules would otherwise fill the queues of the receivers.
-const ALERTS_MAX: usize = 200;
+/// adding and removing rules would otherwise fill the queues of the receivers. It exceeds what a tenant's rules can
+/// raise at once, so a rule that keeps firing can always be removed.
+const ALERTS_MAX: usize = 1_000;
 
 /// The thread that evaluates saved rules.
 pub struct SavedRulesRunner {
@@ -46,14 +48,22 @@ pub struct SavedRulesRunner {
 #[derive(Default)]
 struct TenantRules {
     /// What `rules` were made from; `None` while they are as the previous run left them.
-    source: Option<Arc<Vec<SavedRule>>>,
+    source: Option<Source>,
     /// `source`, parsed. It is kept only with a bucket, where each new state of another collector needs it.
-    parsed: Option<RuleFile>,
+    parsed: Option<Vec<RuleFile>>,
     rules: RuleSet,
     /// What another collector said about `rules`.
     health: Health,
     /// When each group is evaluated next.
     due: Vec<Duration>,
+}
+
+/// What a tenant has saved.
+#[derive(PartialEq)]
+struct Source {
+    rules: Arc<Vec<SavedRule>>,
+    /// The error says why the file of SLOs cannot be read.
+    slos: Result<Arc<Vec<SavedSlo>>, String>,
 }
 
 /// Until when each tenant rests.
@@ -101,11 +111,13 @@ impl SavedRulesRunner {
         while !stop.wait(pause) {
             // While the file of saved rules is damaged, nothing is evaluated and their saved alerts stay as they are.
             let Some(all) = self.evaluator.book.saved.all() else { continue };
-            let has_work = !all.is_empty() || self.tenants.values().any(|tenant| tenant.rules.has_state());
+            let slos = self.evaluator.book.slos.file.all().map_err(|error| error.into_parts().1);
+            let names: Vec<_> = all.keys().chain(slos.iter().flat_map(|slos| slos.keys())).collect();
+            let has_work = !names.is_empty() || self.tenants.values().any(|tenant| tenant.rules.has_state());
             if let Some(hand_over) = self.leadership.poll((!self.evaluator.ingest.is_replaying()).then_some(has_work)) {
                 self.follow(&hand_over);
             }
-            for name in all.keys() {
+            for name in names {
                 self.tenants.entry(name.clone()).or_default();
             }
             let names = self.tenants.keys().cloned().collect();
@@ -113,7 +125,9 @@ impl SavedRulesRunner {
                 names,
                 || clock.monotonic(),
                 |name| {
-                    self.reload(name, all.get(name).cloned().unwrap_or_default());
+                    let rules = all.get(name).cloned().unwrap_or_default();
+                    let slos = slos.clone().map(|slos| slos.get(name).cloned().unwrap_or_default());
+                    self.reload(name, Source { rules, slos });
                     self.evaluate(name, stop)
                 },
             );
@@ -137,8 +151,8 @@ impl SavedRulesRunner {
         let Evaluator { book, external, clock, .. } = &self.evaluator;
         for (name, tenant) in &mut self.tenants {
             let (mut rules, health) = states.remove(name).unwrap_or_default();
-            if let Some(file) = &tenant.parsed {
-                rules.replace(vec![file.clone()], external);
+            if let Some(files) = &tenant.parsed {
+                rules.replace(files.clone(), external);
                 tenant.due = vec![clock.monotonic(); rules.groups().len()];
                 book.set_saved(name, health.views(&rules));
             }
@@ -155,17 +169,26 @@ impl SavedRulesRunner {
     }
 
     /// Puts a tenant's rules in effect if they have changed.
-    fn reload(&mut self, name: &TenantName, source: Arc<Vec<SavedRule>>) {
+    fn reload(&mut self, name: &TenantName, source: Source) {
         let Evaluator { book, external, clock, .. } = &self.evaluator;
         let Some(tenant) = self.tenants.get_mut(name) else { return };
-        let is_same = tenant.source.as_ref().map(|old| Arc::ptr_eq(old, &source) || *old == source);
+        let is_same = tenant.source.as_ref().map(|old| *old == source);
         if is_same.is_some_and(|is_same| is_same || tenant.rules.alert_count() > ALERTS_MAX) {
             return;
         }
-        let file = RuleFile::parse(SAVED_RULES_FILE, &SavedRule::file(&source), self.interval);
+        let slo_file = match &source.slos {
+            Ok(slos) => {
+                let text = book.slo_rules(book.slos.without_hidden(name, slos).map(|saved| &saved.slo));
+                RuleFile::parse(SAVED_SLOS_FILE, &text, self.interval)
+            }
+            // This keeps their alerts from being resolved.
+            Err(reason) => RuleFile::unreadable(SAVED_SLOS_FILE, reason.clone(), self.interval),
+        };
+        let text = SavedRule::file(&source.rules, book.language());
+        let files = vec![RuleFile::parse(SAVED_RULES_FILE, &text, self.interval), slo_file];
         self.file.is_unsaved |= tenant.rules.has_state();
-        tenant.parsed = self.leadership.is_shared().then(|| file.clone());
-        tenant.rules.replace(vec![file], external);
+        tenant.parsed = self.leadership.is_shared().then(|| files.clone());
+        tenant.rules.replace(files, external);
         self.leadership.touch(&mut tenant.rules);
         tenant.source = Some(source);
         tenant.due = vec![clock.monotonic(); tenant.rules.groups().len()];
