@@ -151,6 +151,50 @@ test('a search in Logs becomes an alert, which is exported and removed', async (
   await context.close();
 });
 
+test('a weekly silence needs no firing alert, and a test notification shows what the receiver responds', async () => {
+  const { page, context, troubles } = await open(browser, '/ui/alerts?show=silences');
+  await page.getByRole('button', { name: 'New silence' }).click();
+  await page.getByLabel('Alerts matching').fill('Backup service=~"db.*"');
+  await page.getByRole('button', { name: 'weekly' }).click();
+  await page.getByRole('button', { name: 'Sat', exact: true }).click();
+  await page.getByLabel('Start').fill('23:00');
+  await page.getByLabel('Reason').fill('weekend backup');
+  await page.getByLabel('Your name').fill('mina');
+  expect(await accessibility(page)).toEqual([]);
+  await page.getByRole('button', { name: 'Create silence' }).click();
+  const silence = page.locator('.aside li', { hasText: 'alertname="Backup", service=~"db.*"' });
+  expect(await silence.innerText()).toContain('repeats every Sat, Sun 23:00–04:00 Asia/Seoul');
+  await silence.getByRole('button', { name: 'End all occurrences' }).click();
+  await silence.waitFor({ state: 'detached' });
+
+  await page.getByRole('button', { name: 'Receivers' }).click();
+  await page.getByRole('button', { name: 'Send test notification' }).click();
+  await page.locator('.test-result', { hasText: /Test failed:.*refused/ }).waitFor();
+  expect(troubles).toEqual([]);
+  await context.close();
+});
+
+test('an SLO is added on the page of its service, burns, and is changed and deleted', async () => {
+  const { page, context, troubles } = await open(browser, '/ui/service/payment?since=1h');
+  await page.getByRole('button', { name: 'Add SLO' }).click();
+  await page.getByLabel('Objective').fill('99.5');
+  await page.getByRole('button', { name: 'Save SLO' }).click();
+  await page.locator('.service-slos').getByRole('link', { name: 'availability' }).click();
+  await page.getByRole('heading', { name: 'payment (availability) is burning its error budget fast' }).waitFor();
+  await page.getByText('160, with 6 allowed').waitFor();
+  await page.getByText('There are less than 30 days of data').waitFor();
+  await keepPictures(browser, 'slos', page.url(), '.burn-down canvas');
+  await page.getByRole('button', { name: 'Edit' }).click();
+  await page.getByLabel('Objective').fill('80');
+  await page.getByRole('button', { name: 'Save SLO' }).click();
+  await page.getByText('160, with 240 allowed').waitFor();
+  await page.getByRole('button', { name: 'Delete', exact: true }).click();
+  await page.getByRole('button', { name: 'Delete SLO' }).click();
+  await page.getByRole('heading', { name: 'No SLOs yet' }).waitFor();
+  expect(troubles).toEqual([]);
+  await context.close();
+});
+
 test('of 2,000 alerts all are counted, some are listed, and any is found', async () => {
   await gauges({
     shard_up: Array.from({ length: 2000 }, (_, shard) => ({

@@ -6,7 +6,7 @@ import { go, hrefWith } from '../../frame/router';
 import { dateTime } from '../../frame/time';
 import { curves, type Alert, type Alerting, type Curves, type Rule } from './calls';
 import { Detail } from './detail';
-import { isBeyond, limitOf, writerOf, type Limit } from './limit';
+import { isBeyond, limitOf, writerOf, type Limit } from '../../lib/limit';
 import { when, Why } from './silence';
 import { text } from './texts';
 
@@ -32,14 +32,16 @@ export function Row({ alert, rule, all, isOpen, hasCurve }: Listed) {
   const limit = limitOf(rule);
   const figure = writerOf(limit);
   const silence = alert?.silence ? all.silences.find(({ id }) => id === alert.silence) : undefined;
-  const address = hrefWith({ open: isOpen ? null : alert?.id, rule: isOpen ? null : rule.name, in: null, q: null });
+  const { slo } = rule.labels;
+  const own = isOpen ? { open: null, rule: null, slo: null } : { open: alert?.id, rule: rule.name, slo };
+  const address = hrefWith({ ...own, in: null, q: null });
   const labels = Object.entries(alert?.labels ?? {})
     .filter(([name]) => name !== 'alertname')
     .map(([name, value]) => `${name}=${value}`)
     .join(', ');
-  const summary = alert ? alert.annotations.summary || labels : (rule.error ?? rule.query);
+  const summary = alert ? alert.annotations.summary || labels : (rule.error ?? (slo ? `SLO ${slo}` : rule.query));
   const time = silence
-    ? text().until(when(silence.until))
+    ? text().until(when(silence.period.end))
     : alert &&
       (alert.fires_at
         ? text().firesAt(dateTime(Date.parse(alert.fires_at)))
