@@ -23,6 +23,7 @@ pub mod versus;
 pub mod wal_ratio;
 
 pub mod bare_loop;
+pub mod dashboard;
 pub mod day;
 pub mod fleet;
 pub mod load;

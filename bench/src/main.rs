@@ -38,6 +38,8 @@ enum Benchmark {
     /// Collectors on ClickHouse: their cost, the lag between them, and what the first page fetches
     #[command(name = "clickhouse")]
     ClickHouse(bench::clickhouse::ClickHouseSettings),
+    /// A dashboard beside its twelve queries, and ten tabs of it beside one
+    Dashboard(bench::dashboard::DashboardSettings),
     /// CPU time of findings, services and patterns on an hour of 60 services
     Fleet(bench::first_page::FleetPageSettings),
     /// Disk space and CPU time for the log lines of real servers
@@ -94,6 +96,7 @@ fn main() -> ExitCode {
         Benchmark::Bucket { minio } => bench::bucket::run(minio.as_deref()),
         Benchmark::Cache => bench::cache::run(),
         Benchmark::ClickHouse(settings) => bench::clickhouse::run(&settings),
+        Benchmark::Dashboard(settings) => bench::dashboard::run(&settings),
         Benchmark::Fleet(settings) => bench::first_page::run(&settings),
         Benchmark::Lines(settings) => bench::lines::run(&settings),
         Benchmark::Logs(settings) => bench::logs::run(&settings),

@@ -83,6 +83,21 @@ impl Browser {
     /// Opens a page, and waits until it has made all of its requests.
     pub(crate) fn open(&mut self, collector: &OutriggerProcess, page: &Page, range: TimeRange) -> io::Result<Visit> {
         let url = format!("http://{}/ui/{}&start={}&end={}", collector.web, page.target, range.start, range.end);
+        self.visit(collector, &url)
+    }
+
+    /// Opens a page in one tab for each of these times, at which the tab's clock stands still.
+    pub(crate) fn open_tabs(
+        &mut self,
+        collector: &OutriggerProcess,
+        target: &str,
+        clocks_ms: &[i64],
+    ) -> io::Result<Visit> {
+        let clocks: Vec<String> = clocks_ms.iter().map(i64::to_string).collect();
+        self.visit(collector, &format!("http://{}/ui/{target} {}", collector.web, clocks.join(" ")))
+    }
+
+    fn visit(&mut self, collector: &OutriggerProcess, url: &str) -> io::Result<Visit> {
         let mut line = String::new();
         let (length, cpu_ms) = with_cpu_ms(collector.id(), || {
             writeln!(self.0.stdin.as_mut().expect("the input is piped"), "{url}")?;

@@ -116,7 +116,6 @@ fn send_cluster(process: &OutriggerProcess, cluster: &Cluster, hour: TimeRange) 
     let series = Vec::from_iter(recorder.record(0, 31, &|_| cluster.clone()));
     let mut random = Random::new(1);
     let mut connection = HttpConnection::connect(process.web, TIMEOUT)?;
-    let headers = [("content-type", "application/x-protobuf"), ("content-encoding", "snappy")];
     for scrape in 1..=SCRAPES {
         let time_ms = hour.end.as_millis() - (SCRAPES - scrape) * INTERVAL_MS - 1;
         for some in series.chunks(SERIES_PER_REQUEST) {
@@ -130,18 +129,25 @@ fn send_cluster(process: &OutriggerProcess, cluster: &Cluster, hour: TimeRange) 
                 };
                 put_series(&mut body, labels, time_ms, samples.values[0] * factor);
             }
-            let body = snap::raw::Encoder::new().compress_vec(&body).map_err(io::Error::other)?;
-            let response = connection.request("POST", "/api/v1/write", &headers, &body)?;
-            if response.status != 204 {
-                return Err(io::Error::other(format!("remote write answers {}: {}", response.status, response.text())));
-            }
+            remote_write(&mut connection, &body)?;
         }
     }
     Ok(series.len())
 }
 
+/// Compresses and sends a request of remote write.
+pub(crate) fn remote_write(connection: &mut HttpConnection, body: &[u8]) -> io::Result<()> {
+    let headers = [("content-type", "application/x-protobuf"), ("content-encoding", "snappy")];
+    let body = snap::raw::Encoder::new().compress_vec(body).map_err(io::Error::other)?;
+    let response = connection.request("POST", "/api/v1/write", &headers, &body)?;
+    if response.status != 204 {
+        return Err(io::Error::other(format!("remote write answers {}: {}", response.status, response.text())));
+    }
+    Ok(())
+}
+
 /// Appends a `TimeSeries` of remote write, with one sample.
-fn put_series(body: &mut Vec<u8>, labels: &LabelSet, time_ms: i64, value: f64) {
+pub(crate) fn put_series(body: &mut Vec<u8>, labels: &LabelSet, time_ms: i64, value: f64) {
     put_nested(body, 1, |series| {
         for (name, value) in labels.iter() {
             put_nested(series, 1, |label| {
