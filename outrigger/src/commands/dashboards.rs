@@ -7,8 +7,8 @@ use crate::output::table::table;
 use crate::output::values::second;
 use crate::terminal::print;
 use crate::terminal::text::escaped;
-use dashboard_api::{
-    AppliedDashboard, ApplyOutcome, DashboardExport, DashboardList, DashboardSummary, ShownDashboard,
+use collector::{
+    AppliedDashboard, ApplyOutcome, Dashboard, DashboardExport, DashboardList, DashboardSummary, ShownDashboard,
     read_dashboard_file,
 };
 use serde_json::{Value, json};
@@ -156,7 +156,7 @@ fn word(value: &Value) -> String {
 
 /// Validates all files before it sends any.
 async fn apply(ApplyArgs { files, force, revision, check, connection }: ApplyArgs) -> Result<(), Failure> {
-    let mut dashboards: Vec<dashboard_api::Dashboard> = Vec::new();
+    let mut dashboards: Vec<Dashboard> = Vec::new();
     let mut problems = Vec::new();
     for file in &files {
         match read_dashboard_file(file) {

@@ -36,6 +36,8 @@ const CONFINED: &[(&str, AllowedIn)] = &[
             "receivers",
             "api-core",
             "grafana-apis",
+            "alerting-api",
+            "dashboard-api",
             "mcp",
             "api",
             "ui",

@@ -46,12 +46,6 @@ impl Measure {
         signal: Signal,
         notes: &mut Vec<String>,
     ) -> Result<Measure, String> {
-        let unsupported = || {
-            let language = language_name(signal);
-            format!(
-                "only `where`, then one `stats` or `top`, and then `sort` and `limit` can be translated to {language}"
-            )
-        };
         let (columns, groups, rest) = match pipes {
             [Pipe::Top { count, field }] => {
                 return Ok(Measure {
@@ -61,10 +55,10 @@ impl Measure {
                 });
             }
             [Pipe::Stats { columns, groups }, rest @ ..] => (columns, groups, rest),
-            _ => return Err(unsupported()),
+            _ => return Err(unsupported_pipes(signal)),
         };
         let drawn = columns.iter().find(|column| panel.columns.first() == Some(&column.column().column_name()));
-        let column = drawn.or(columns.first()).ok_or_else(unsupported)?;
+        let column = drawn.or(columns.first()).ok_or_else(|| unsupported_pipes(signal))?;
         if columns.len() > 1 && panel.kind == PanelKind::Table {
             notes.push(format!("of the functions, only `{}` is shown", column.function.name()));
         }
@@ -84,8 +78,14 @@ impl Measure {
             {
                 measure.top = Some(*count);
             }
-            _ => return Err(unsupported()),
+            _ => return Err(unsupported_pipes(signal)),
         }
         Ok(measure)
     }
+}
+
+/// The reason why the pipes of a search are not translated.
+fn unsupported_pipes(signal: Signal) -> String {
+    let language = language_name(signal);
+    format!("only `where`, then one `stats` or `top`, and then `sort` and `limit` can be translated to {language}")
 }

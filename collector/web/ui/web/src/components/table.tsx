@@ -229,7 +229,7 @@ function Rows({
             kind={hasSteps ? 'chart' : 'table'}
             otherKinds={['table', 'volume']}
             columns={figures.length > 1 ? columns.slice(drawn, drawn + 1) : undefined}
-            title={q}
+            title={q.replace(/^\*?\s*\|\s*(?:stats\s+)?/, '')}
           />
         </div>
       )}

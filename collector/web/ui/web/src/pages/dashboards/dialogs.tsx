@@ -65,7 +65,8 @@ export function ExportDialog({ name, close }: DialogProps) {
               onClick={() => saveFile(`${fileName}.yaml`, yaml.text, 'application/yaml')}
             >
               {text().yaml}
-            </button>{' '}
+            </button>
+            <br />
             {text().yamlHint}
           </p>
           <p>
@@ -75,7 +76,8 @@ export function ExportDialog({ name, close }: DialogProps) {
               onClick={() => saveFile(`${fileName}.json`, grafana.text, 'application/json')}
             >
               {text().grafana}
-            </button>{' '}
+            </button>
+            <br />
             {text().grafanaHint} {grafana.notes.length === 0 && text().allTranslated}
           </p>
           <ul class="export-notes">

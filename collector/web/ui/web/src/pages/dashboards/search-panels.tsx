@@ -3,7 +3,7 @@ import { get, type Record_ } from '../../api/client';
 import { count, duration } from '../../frame/figures';
 import { carried, toMoments } from '../../frame/range';
 import { change, href } from '../../frame/router';
-import { clock, dateTime, ofNanoseconds } from '../../frame/time';
+import { dateTime, ofNanoseconds } from '../../frame/time';
 import { durationsOverTime, Heatmap } from '../../components/heatmap';
 import { bodyText, Message } from '../../components/message';
 import { patternText } from '../../components/patterns';
@@ -122,9 +122,7 @@ function More({ hrefWith }: PanelProps) {
 function Time({ nanoseconds }: { nanoseconds: string | undefined }) {
   // A pipe may have removed the time.
   if (!nanoseconds) return <time />;
-  const time = ofNanoseconds(nanoseconds);
-  const isRecent = Math.abs(Date.now() - time) < 12 * 3_600_000;
-  return <time title={dateTime(time)}>{isRecent ? clock(time) : dateTime(time)}</time>;
+  return <time>{dateTime(ofNanoseconds(nanoseconds))}</time>;
 }
 
 const fieldsText = (fields: object | undefined) =>
