@@ -14,7 +14,7 @@ use testkit::outrigger_process::ProcessPlan;
 use tests::environment::{is_soak, rounds};
 
 /// Each with its query, if it takes one.
-const REQUESTS: [(&str, &str); 38] = [
+const REQUESTS: [(&str, &str); 39] = [
     ("/api/v1/logs/search?limit=300&q=", "level:error"),
     ("/api/v1/logs/search?limit=300&q=", "card NOT service=gateway"),
     ("/api/v1/logs/histogram?interval=1m&q=", "*"),
@@ -34,6 +34,7 @@ const REQUESTS: [(&str, &str); 38] = [
     ("/api/v1/spans/query?q=", "* | stats count() by http.response.status_code | sort http.response.status_code"),
     ("/api/v1/services/payment/operations?", ""),
     ("/api/v1/services/series?service=checkout&", ""),
+    ("/api/v1/services/runtime?service=payment&", ""),
     // Each collector samples the excluded series on its own timer, so two collectors differ in when a series begins.
     ("/api/v1/query_range?step=60&query=", "count by (job) ({job=~\".+\", __name__!~\"traces_.*|log.*|target_info\"})"),
     ("/api/v1/query_range?step=60&query=", "max by (job) (rate(process_cpu_time_seconds_total[5m]))"),

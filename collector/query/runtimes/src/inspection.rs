@@ -42,7 +42,7 @@ pub struct Stores<'a> {
 /// The instances of a service, and how they are doing.
 #[derive(Debug)]
 pub struct Runtime {
-    /// The running ones first, and among them those with the most restarts.
+    /// The running ones first, and among them those that restart, fail or run out of memory.
     pub instances: Vec<Instance>,
     /// The index of the requested instance; `None` if the range has no such instance.
     pub chosen: Option<usize>,

@@ -19,6 +19,9 @@ use std::collections::{BTreeMap, HashMap};
 
 /// How far from the restart of a process the report of its container's restart may be.
 const REPORT_DELAY_MS: i64 = 2 * MINUTE_MS;
+/// From these shares on, an instance is listed before the healthy ones.
+const FAILING_SHARE: f64 = 0.01;
+const FULL_SHARE: f64 = 0.9;
 
 /// A pod, or a process with those that it has replaced.
 #[derive(Debug, Clone)]
@@ -91,6 +94,14 @@ impl Instance {
         self.lines(measurement).values().filter_map(|values| latest(values)).reduce(f64::max)
     }
 
+    /// Whether its requests fail, or its heap or its container is nearly full.
+    fn is_troubled(&self) -> bool {
+        let heap = self.usage(Measurement::Heap, Measurement::HeapLimit);
+        let memory = self.usage(Measurement::Memory, Measurement::MemoryLimit);
+        let failed_share = self.requests.errors as f64 / self.requests.requests.max(1) as f64;
+        failed_share >= FAILING_SHARE || heap.share().max(memory.share()) >= FULL_SHARE
+    }
+
     /// Whether a text is its name or its id, or the id of an earlier process of it.
     pub(crate) fn is_called(&self, text: &str) -> bool {
         self.name == text
@@ -114,7 +125,7 @@ impl Usage {
     }
 }
 
-/// The running instances come first, and among them those with the most restarts.
+/// The running instances come first, and among them those that restart, fail or run out of memory.
 pub(crate) fn build_instances(processes: Vec<Process>, pods: &[Pod], grid: Grid) -> Vec<Instance> {
     let is_measured = processes.iter().any(|process| !process.readings.is_empty());
     // Without metrics an instance must have been silent for long, since it may simply have had no request.
@@ -137,7 +148,8 @@ pub(crate) fn build_instances(processes: Vec<Process>, pods: &[Pod], grid: Grid)
         instance.id = instance.name.clone();
     }
     instances.sort_by_cached_key(|instance| {
-        (!instance.is_running, Reverse(instance.restarts.as_ref().map_or(0, Vec::len)), instance.name.clone())
+        let restart_count = instance.restarts.as_ref().map_or(0, Vec::len);
+        (!instance.is_running, Reverse(restart_count), !instance.is_troubled(), instance.name.clone())
     });
     instances
 }

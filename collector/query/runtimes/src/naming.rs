@@ -1,7 +1,7 @@
 //! Gives instances names that people can read, and writes the search for the records of each.
 //!
-//! An instance has the name of its pod, or else of its host. Those that share a host add their port, or else their process id.
-//! A generated id is the last resort, and is cut short where that keeps it unique.
+//! An instance has the name of its pod, or else of its host without the domain. Those that share a host add their port, or else
+//! their process id. A generated id is the last resort, and is cut short where that keeps it unique.
 
 use crate::limits::NAMED_PROCESSES_MAX;
 use crate::process::Process;
@@ -40,8 +40,8 @@ fn candidates(processes: &[Process]) -> Vec<String> {
     let id = &identity.id;
     let short_id = if is_generated(id) { &id[..SHORT_ID_LENGTH] } else { id };
     let mut names = Vec::new();
-    if !host.is_empty() {
-        names.push(host.clone());
+    for host in [without_domain(host), host].into_iter().filter(|host| !host.is_empty()) {
+        names.push(host.to_owned());
         let port = processes.iter().map(|process| &process.port).rfind(|port| !port.is_empty());
         names.extend(port.map(|port| format!("{host}:{port}")));
         if !identity.pid.is_empty() {
@@ -53,6 +53,12 @@ fn candidates(processes: &[Process]) -> Vec<String> {
         names.push(format!("{host} {id}").trim_start().to_owned());
     }
     names
+}
+
+/// The first label of a host's name. An address stays whole.
+fn without_domain(host: &str) -> &str {
+    let first = host.split('.').next().unwrap_or(host);
+    if first.bytes().any(|byte| byte.is_ascii_alphabetic()) && !host.contains(':') { first } else { host }
 }
 
 /// Whether an id is a UUID or a hash.

@@ -56,7 +56,14 @@ pub(crate) fn add_pods(
             ..Identity::default()
         };
         let readings = container.map(|container| container_readings(pod, container, &mut series, reader));
-        let readings = readings.unwrap_or_default();
+        let mut readings = readings.unwrap_or_default();
+        if has_ended(pod)
+            && let Some(ended_ms) = own.iter().map(|index| processes[*index].last_ms).max()
+        {
+            for reading in readings.iter_mut().filter(|reading| !reading.query.is_empty()) {
+                reader.grid.retain(&mut reading.values, |time_ms| time_ms < ended_ms + reader.grid.step_ms);
+            }
+        }
         let times = readings.first().map(|reading| reader.grid.points(&reading.values)).unwrap_or_default();
         let of_processes = own.first().map(|index| (processes[*index].first_ms, processes[*index].last_ms));
         let of_container = times.first().zip(times.last()).map(|(first, last)| (first.0, last.0));

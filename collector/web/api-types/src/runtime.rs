@@ -10,7 +10,7 @@ use service::json::Time;
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct ServiceRuntime {
-    /// The running ones first, and among them those with the most restarts.
+    /// The running ones first, and among them those that restart, fail or run out of memory.
     pub instances: Vec<ServiceInstance>,
     /// All of them, with those beyond `limit`.
     pub instance_count: usize,
@@ -58,6 +58,7 @@ pub struct ServiceInstance {
     pub start_time: Option<Time>,
     /// Those within the range, the oldest first. Null if no metric would show them.
     pub restarts: Option<Vec<Restart>>,
+    /// The rate is over the part of the range in which the instance ran.
     #[serde(flatten)]
     pub requests: RequestStats,
     /// In bytes. It never includes the memory outside the heap.

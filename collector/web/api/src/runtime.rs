@@ -113,6 +113,8 @@ fn render_instance(instance: &Instance, known: TimeRange) -> ServiceInstance {
     let restarts = instance.restarts.as_ref().map(|restarts| {
         restarts.iter().map(|restart| Restart { time: Time::new(restart.time), reason: restart.reason.to_string() })
     });
+    let end = if instance.is_running { known.end } else { instance.last };
+    let lifetime = TimeRange { start: known.start.max(instance.first), end };
     ServiceInstance {
         name: instance.name.clone(),
         id: instance.id.clone(),
@@ -123,7 +125,7 @@ fn render_instance(instance: &Instance, known: TimeRange) -> ServiceInstance {
         is_running: instance.is_running,
         start_time: instance.started.map(Time::new),
         restarts: restarts.map(Iterator::collect),
-        requests: request_stats(&instance.requests, None, known),
+        requests: request_stats(&instance.requests, None, lifetime),
         heap: render_usage(instance.usage(Measurement::Heap, Measurement::HeapLimit)),
         memory: render_usage(instance.usage(Measurement::Memory, Measurement::MemoryLimit)),
         pool: render_usage(instance.usage(Measurement::Pool, Measurement::PoolLimit)),

@@ -44,7 +44,8 @@ fn an_instance_is_named_by_its_pod_its_host_its_port_its_process_or_a_short_id()
     let mut scene = Scene::new();
     scene.serve("k8s.pod.name=cart-1,host.name=node-1,service.instance.id=x", WHOLE);
     scene.serve(&format!("service.instance.id={FIRST_ID}"), WHOLE);
-    scene.serve("host.name=alone,process.pid=5", WHOLE);
+    scene.serve("host.name=alone.example.com,process.pid=5", WHOLE);
+    scene.serve("host.name=10.0.0.7", WHOLE);
     for (id, pid, port) in [("a", 1, "8081"), ("b", 2, "80"), ("c", 3, "80")] {
         let resource = format!("host.name=web,service.instance.id={id},process.pid={pid}");
         // Port 80 is that of a load balancer.
@@ -55,7 +56,8 @@ fn an_instance_is_named_by_its_pod_its_host_its_port_its_process_or_a_short_id()
         scene.list(name_and_query),
         [
             &format!("0f8fad5b: service.instance.id={FIRST_ID}"),
-            "alone: host.name=alone",
+            "10.0.0.7: host.name=10.0.0.7",
+            "alone: host.name=alone.example.com",
             "cart-1: k8s.pod.name=cart-1",
             "web pid 2: host.name=web service.instance.id=b",
             "web pid 3: host.name=web service.instance.id=c",
@@ -92,7 +94,7 @@ fn each_instance_counts_its_own_requests_and_neither_its_calls_nor_its_sidecar()
             (requests.p95_nanos.unwrap() + 500_000) / MILLISECOND
         )
     });
-    assert_eq!(counts, ["a 2 0 10", "b 3 1 10"]);
+    assert_eq!(counts, ["b 3 1 10", "a 2 0 10"], "the one that fails comes first");
 }
 
 #[test]
