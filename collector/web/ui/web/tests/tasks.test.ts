@@ -34,16 +34,20 @@ async function hourOn(server: string): Promise<string> {
 /** Opens the start page and makes the one click that the finding offers. */
 async function incidentOn(server: string, finding: RegExp, row = /./) {
   const opened = await open(browser, `/ui/?${await hourOn(server)}`, { server });
-  await shown(opened.page, '.finding h1').toMatch(finding);
+  const headline = async () =>
+    (await opened.page.locator('.incidents tbody .suspect, .incidents td.headline a').allInnerTexts())
+      .slice(0, 2)
+      .join(': ');
+  await expect.poll(headline, { timeout: 30_000 }).toMatch(finding);
   await shown(opened.page, '.services tbody tr:first-child').toMatch(row);
-  await opened.page.getByRole('link', { name: 'View incident' }).click();
+  await opened.page.locator('.incidents td.headline a').first().click();
   return opened;
 }
 
 test('one tenant is slow: the finding names it, and one click shows the slow query beside its span', async () => {
   const { page, context, troubles } = await incidentOn(
     SLOW_TENANT,
-    /^checkout: GET \/invoices for tenant\.id=coral slow \(p95 [23]\.\d+ s, was \d+ ms\) since/,
+    /^checkout: GET \/invoices for tenant\.id=coral slow \(p95 [23]\.\d+ s, was \d+ ms\)$/,
   );
   await shown(page, '.facts').toMatch(/only tenant\.id=coral, \d+ traces; p95 \d+ ms for the rest[^]*slow query took/);
   await shown(page, '.pair .slow').toContain('SELECT invoices');
@@ -62,7 +66,7 @@ test('one tenant is slow: the finding names it, and one click shows the slow que
 test('a release leaks memory: one click says so, and a second shows the instances', async () => {
   const { page, context, troubles } = await incidentOn(
     MEMORY_LEAK,
-    /^thumbs: out of memory in container thumbs \(\d restarts\) since/,
+    /^thumbs: out of memory in container thumbs \(\d restarts\)$/,
     /thumbs[^]*\d+ with no response/,
   );
   await shown(page, '.finding h1').toMatch(/^thumbs: .*% errors in .* since/);
@@ -115,7 +119,7 @@ test('the workload that runs out of memory comes first, and leads to its pod, it
 });
 
 test('one order fails for ever: the finding names it, one click says why, and the copied link works tomorrow', async () => {
-  const { page, context, troubles } = await incidentOn(POISON_MESSAGE, /^mail: .*% errors in process orders since/);
+  const { page, context, troubles } = await incidentOn(POISON_MESSAGE, /^mail: .*% errors in process orders$/);
   await shown(page, '.facts').toMatch(/order\.id=88421[^]*the address has no postal code[^]*none in stored data/);
   await page.keyboard.press('y');
   const lines = (await page.evaluate(() => navigator.clipboard.readText())).split('\n');
@@ -319,6 +323,52 @@ test('dragging over a waterfall zooms in, and back zooms out', async () => {
   expect(await page.locator('.spans li').count()).toBeLessThan(all);
   await page.goBack();
   await expect.poll(() => page.locator('.spans li').count()).toBe(all);
+  await context.close();
+});
+
+test('the service page charts the runtime by instance, and a link keeps the chosen instance', async () => {
+  const { page, context, troubles } = await open(browser, `/ui/service/stock?${await hourOn(WEB)}`);
+  const legend = (title: string) => `.plot:has(h3:text-is("${title}")) .legend`;
+  await shown(page, legend('Heap')).toMatch(/^(?:stock-\S+\s+[\d.]+ MiB\s+){2}limit\s+448 MiB$/);
+  await shown(page, legend('Connections in use')).toMatch(/limit\s+10$/);
+  await shown(page, '.latency .legend').toMatch(/^p50\s+[\d.]+ ms\s+p95\s+[\d.]+ ms\s+p99\s+[\d.]+ ms$/);
+  const rate = async () => Number(await page.locator('.operations tbody td:nth-child(3)').first().innerText());
+  const ofAll = await rate();
+  const name = await page.locator('.instances tbody a').first().innerText();
+  await page.getByRole('link', { name, exact: true }).click();
+  await page.reload();
+  await shown(page, legend('Heap')).toMatch(new RegExp(`^${name}\\s+[\\d.]+ MiB\\s+limit\\s+448 MiB$`));
+  expect(await rate()).toBeLessThan(0.7 * ofAll);
+  expect(await accessibility(page)).toEqual([]);
+  // Go's instrumentation has no metric for collections.
+  await page.goto(`${WEB}/ui/service/cart`);
+  await shown(page, '.runtime .unsent').toMatch(/^Time in GC[^]*go_gc_duration_seconds_sum[^]*client_golang/);
+  expect(troubles).toEqual([]);
+  await context.close();
+});
+
+test('while the findings do not answer, every page draws its charts', async () => {
+  const { page, context, troubles } = await open(browser, '/ui/welcome');
+  let held = 0;
+  await page.route('**/api/v1/findings?*', () => void (held += 1));
+  const bars = '.water path.calm[d^=M]';
+  const pages = {
+    '/services?': ['.map path[d^=M]', '.services svg'],
+    '/service/stock?': [bars, '.latency canvas', '.operations svg', '.runtime canvas'],
+    '/incident/stock?id=delay&': [bars],
+    '/logs?': [bars],
+    '/traces?': [bars],
+    '/traces?order=slowest&': ['.durations path'],
+    '/infrastructure/workload/stock?': ['.plots canvas'],
+    '/metrics?q=process_memory_usage_bytes&': ['.chart canvas'],
+  };
+  const hour = await hourOn(WEB);
+  for (const [path, charts] of Object.entries(pages)) {
+    await page.goto(`${WEB}/ui${path}${hour}`);
+    for (const chart of charts) await page.locator(chart).first().waitFor();
+  }
+  expect(held).toBeGreaterThan(0);
+  expect(troubles).toEqual([]);
   await context.close();
 });
 

@@ -175,7 +175,10 @@ export function Chart({
             stroke: colour(colours?.[index] ?? colourAt(index)),
             width: 1.5,
             dash: (dashes?.[index] ?? DASHES[dashAt(index)] ?? []).map((length) => length * devicePixelRatio),
-            points: { size: 4 },
+            points: {
+              size: 4,
+              filter: (self, series, areAllShown) => (areAllShown ? null : isolated(self.data[series])),
+            },
           })),
         ],
         hooks: {
@@ -242,6 +245,12 @@ export function Chart({
       ))}
     </figure>
   );
+}
+
+/** The positions of the values that have no neighbour. No line leads to them, so they are drawn as points. */
+function isolated(values: ArrayLike<number | null | undefined> = []): number[] {
+  const positions = Array.from({ length: values.length }, (_, position) => position);
+  return positions.filter((at) => values[at] != null && values[at - 1] == null && values[at + 1] == null);
 }
 
 /** The labels of a scale. Bytes are round in powers of two. */

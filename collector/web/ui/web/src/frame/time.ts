@@ -107,3 +107,9 @@ export function parse(text: string, zoned = zone(), now = present()): number | n
   const guess = asUtc - offset(asUtc, zoned);
   return asUtc - offset(guess, zoned);
 }
+
+/** The time that some figures cover: `12:03–12:30`, with the days if they differ. */
+export function period({ start, end }: { start: number; end: number }): string {
+  if (day(start) === day(end)) return `${minute(start)}–${minute(end)}`;
+  return `${day(start)} ${minute(start)} – ${day(end)} ${minute(end)}`;
+}

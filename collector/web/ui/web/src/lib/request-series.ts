@@ -12,6 +12,7 @@ export interface Series {
   slow: number[];
   p50: (number | null)[];
   p95: (number | null)[];
+  p99: (number | null)[];
 }
 
 export interface Course {
@@ -26,15 +27,21 @@ export interface Course {
 export const within = (range: Range) => ({ ...rangeParams(range), tz: zone() });
 
 /** Both stores count requests by the minute ahead of time. Beyond half an hour, finer buckets would read too many spans. */
-function seriesWidth(range: Range, most: number): string {
+export function seriesWidth(range: Range, most: number): string {
   const step = width(range, most);
   return range.end - range.start > 1_800_000 && widthMs(step) < 60_000 ? '1m' : step;
 }
 
-/** Loads at most about `most` buckets. With a service, its operations come too. */
-export async function courseOf(range: Range, most: number, signal: AbortSignal, service?: string): Promise<Course> {
+/** Loads at most about `most` buckets. With a service, its operations come too. `q` selects spans. */
+export async function courseOf(
+  range: Range,
+  most: number,
+  signal: AbortSignal,
+  service?: string,
+  q?: string,
+): Promise<Course> {
   const step = seriesWidth(range, most);
-  const response = await get('/api/v1/services/series', { interval: step, ...within(range), service }, signal);
+  const response = await get('/api/v1/services/series', { interval: step, ...within(range), service, q }, signal);
   const interval = widthMs(step);
   const start = Math.floor(range.start / interval) * interval;
   const length = Math.max(1, Math.ceil((range.end - start) / interval));
@@ -46,7 +53,7 @@ export async function courseOf(range: Range, most: number, signal: AbortSignal, 
         );
         const each = Array.from({ length }, (_, place) => byPlace.get(place));
         const counts = (key: 'requests' | 'errors' | 'slow') => each.map((bucket) => bucket?.[key] ?? 0);
-        const durations = (key: 'p50_nano' | 'p95_nano') => each.map((bucket) => bucket?.[key] ?? null);
+        const durations = (key: 'p50_nano' | 'p95_nano' | 'p99_nano') => each.map((bucket) => bucket?.[key] ?? null);
         return [
           name,
           {
@@ -55,6 +62,7 @@ export async function courseOf(range: Range, most: number, signal: AbortSignal, 
             slow: counts('slow'),
             p50: durations('p50_nano'),
             p95: durations('p95_nano'),
+            p99: durations('p99_nano'),
           },
         ];
       }),

@@ -5,7 +5,7 @@ import { lasting, type Fault, type Findings } from '../../lib/findings';
 import { readGraph, readOperations, type Figures, type Graph } from '../../lib/spans';
 
 /** Buckets of the chart. */
-const BUCKETS = 120;
+export const BUCKETS = 120;
 
 export type Operation = Figures & { name: string; kind: string; usually: number | null };
 
@@ -23,6 +23,8 @@ export interface Portrait {
   node: Graph['nodes'][number] | undefined;
   /** The figures are about the time since it began. Without one, they are about the range. */
   fault: Fault | undefined;
+  /** The time that the tables cover. */
+  shown: Range;
   cutShort: string | null;
 }
 
@@ -32,8 +34,10 @@ export const faultsOf = ({ faults }: Findings, service: string): Fault[] =>
     [fault.service, ...fault.passed_on_by, fault.calls?.name, fault.caller?.name].includes(service),
   );
 
+/** `q` narrows the requests and operations to an instance. The neighbours are always those of the whole service. */
 export async function portraitOf(
   service: string,
+  q: string | undefined,
   range: Range,
   faults: Fault[],
   signal: AbortSignal,
@@ -44,15 +48,15 @@ export async function portraitOf(
   const operationsOf = (during: Range) =>
     /[\\\0]|(?:^|\/)\.{1,2}(?:\/|$)/.test(service)
       ? { operations: [] }
-      : readOperations(service, within(during), signal);
+      : readOperations(service, { ...within(during), q }, signal);
   const unanswered = faults.filter((one) => one.service === service && one.caller && one.kind === 'failure');
   const [course, now, before, graph, graphBefore, lost] = await Promise.all([
-    courseOf(range, BUCKETS, signal, service),
+    courseOf(range, BUCKETS, signal, service, q),
     operationsOf(shown),
     operationsOf(earlier),
     readGraph(within(shown), signal),
     readGraph(within(earlier), signal),
-    unanswered.length > 0
+    unanswered.length > 0 && !q
       ? countsOf([...new Set(unanswered.map(({ q }) => `(${q})`))].slice(0, 8).join(' OR '), range, BUCKETS, signal)
       : [],
   ]);
@@ -86,6 +90,7 @@ export async function portraitOf(
     callees: neighbours('from', 'to'),
     node,
     fault,
+    shown,
     cutShort: course.cutShort ?? graph.cut_short,
   };
 }

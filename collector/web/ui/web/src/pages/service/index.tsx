@@ -1,8 +1,8 @@
-// One service: its findings, its requests over time, its operations and instances, its neighbours and what it logs.
+// One service: its findings, its requests over time, its operations, instances and runtime, its neighbours and what it logs.
 import { useKeys } from '../../frame/keys';
 import { useLoad } from '../../frame/load';
 import { carried, isAutoRefresh, now, range, refresh, toSince, useAutoRefresh } from '../../frame/range';
-import { go, href, hrefWith, named } from '../../frame/router';
+import { go, href, hrefWith, named, param } from '../../frame/router';
 import { zone } from '../../frame/time';
 import { useTitle } from '../../frame/title';
 import { Alerts } from '../../components/alerts';
@@ -11,15 +11,18 @@ import { toComparison, toFaultComparison } from '../../lib/compare-link';
 import { findings, hasBadSpans } from '../../lib/findings';
 import { FindingBanner } from '../../components/finding-banner';
 import { toWorkload } from '../../lib/infrastructure';
-import { fleetOf, isGone, ofJob } from '../../lib/instances';
+import { readRuntime } from '../../lib/instances';
 import { PatternsOf } from '../../components/patterns';
 import { condition } from '../../lib/query-syntax';
 import { PartialNotice, ErrorNotice } from '../../components/error-notice';
 import { destination, summarise, toStatements } from '../../components/finding-text';
+import { ServiceSlos } from '../../components/slos';
 import { TimePicker } from '../../components/time-picker';
 import { faultsOf, portraitOf } from './calls';
+import { Instances, recordsOf } from './instances';
 import { Neighbours, Sidecar } from './neighbours';
-import { Instances, Operations } from './tables';
+import { RuntimeCharts } from './runtime';
+import { Operations } from './tables';
 import { text } from './texts';
 import { Timeline, Versions } from './timeline';
 import './service.css';
@@ -35,17 +38,23 @@ export default function ServicePage() {
 function Service({ service }: { service: string }) {
   const within = range();
   const of = JSON.stringify([within, now.value, zone()]);
-  const own = condition('service', service);
+  const instance = param('instance');
+  const runtimeKey = `${of} ${instance}`;
+  const runtime = useLoad(runtimeKey, (signal) => readRuntime(service, within, signal, instance ? { instance } : {}));
+  const chosen = instance ? runtime.value?.instances.find(({ id }) => id === runtime.value?.chosen) : undefined;
+  const own = chosen ? recordsOf(service, chosen) : condition('service', service);
   const found = useLoad(of, (signal) => findings(within, signal));
   const faults = found.value ? faultsOf(found.value, service) : [];
   // The figures load at once, and again if the findings bring faults. An automatic refresh keeps the old figures until then, to avoid flicker.
   const currentFaults = found.of === of ? faults : [];
   const keepsFigures = isAutoRefresh() && found.isLoading;
-  const portrait = useLoad(keepsFigures ? undefined : `${of} ${currentFaults.length}`, (signal) =>
-    portraitOf(service, within, currentFaults, signal),
+  // Only the list of instances says which spans are those of the chosen one.
+  const awaitsInstance = instance !== '' && runtime.of !== runtimeKey && !runtime.error;
+  const portrait = useLoad(
+    keepsFigures || awaitsInstance ? undefined : `${of} ${currentFaults.length} ${own}`,
+    (signal) => portraitOf(service, chosen?.q, within, currentFaults, signal),
   );
-  const fleet = useLoad(of, (signal) => fleetOf(service, within, signal));
-  const loads = [found, portrait, fleet];
+  const loads = [found, portrait, runtime];
   useAutoRefresh({ isLoading: loads.some((load) => load.isLoading) });
   const error = loads.find((load) => load.error)?.error;
   const again = () => loads.forEach((load) => load.again());
@@ -58,20 +67,25 @@ function Service({ service }: { service: string }) {
   useKeys({ c: () => go(common) });
 
   const series = portrait.value?.course.services.get(service);
-  const { instances = [], versions = [], namespaces = [], workloads = [] } = fleet.value ?? {};
+  const {
+    versions = [],
+    namespaces = [],
+    workloads = [],
+    instance_count: all = 0,
+    running_count: running = 0,
+  } = runtime.value ?? {};
   const patterns = found.value?.patterns.filter((pattern) => pattern.service === service) ?? [];
   const summaries = found.value?.incidents.flatMap(({ id, severity }) =>
     [...faults, ...patterns]
       .filter(({ incident }) => incident === id)
       .map((finding) => ({ ...summarise(finding, within), isMinor: severity === 'info' })),
   );
-  const running = instances.filter((instance) => !isGone(instance, within)).length;
   const facts = [
     versions.length > 0 && text().versionCount(versions.length),
     namespaces.length > 0 && text().namespace(namespaces.join(', ')),
   ].filter(Boolean);
-  const cutShort = portrait.value?.cutShort ?? fleet.value?.cutShort ?? found.value?.cut_short;
-  const isAbsent = !cutShort && portrait.value && fleet.value?.isSilent && !series && !portrait.value.node;
+  const cutShort = portrait.value?.cutShort ?? runtime.value?.cut_short ?? found.value?.cut_short;
+  const isAbsent = !cutShort && portrait.value && runtime.value?.is_silent && !series && !portrait.value.node;
   return (
     <>
       <QueryBox
@@ -93,7 +107,7 @@ function Service({ service }: { service: string }) {
           <a href={href('/services', carried())}>{text().all}</a>
         </p>
       ) : (
-        <div class={[portrait, fleet].some((load) => load.isLate && load.value) ? 'service late' : 'service'}>
+        <div class={[portrait, runtime].some((load) => load.isLate && load.value) ? 'service late' : 'service'}>
           <FindingBanner
             all={summaries ?? (found.error ? null : undefined)}
             none={found.value?.cut_short ? '' : text().calm(service)}
@@ -101,8 +115,8 @@ function Service({ service }: { service: string }) {
           <Alerts service={service} />
           <div class="bar">
             <span>
-              <b>{running > 0 ? text().instanceCount(running) : instances.length > 0 ? text().noInstances : service}</b>
-              {running < instances.length && ` (${text().ended(instances.length - running)})`}
+              <b>{running > 0 ? text().instanceCount(running) : all > 0 ? text().noInstances : service}</b>
+              {running < all && ` (${text().ended(all - running)})`}
               {facts.map((fact) => `, ${fact}`)}
             </span>
             <a href={href('/logs', { ...carried(), q: own })}>{text().logs}</a>
@@ -120,12 +134,20 @@ function Service({ service }: { service: string }) {
               </a>
             ))}
             <a href={href('/alerts', { ...carried(), service })}>{text().alerts}</a>
-            <a href={href('/metrics', { ...carried(), of: `{${ofJob(service)}}` })}>{text().metrics}</a>
+            <a href={href('/metrics', { ...carried(), of: runtime.value?.q_metrics })}>{text().metrics}</a>
           </div>
+          {instance && runtime.of === runtimeKey && (
+            <p class="remark narrowed" role="status">
+              <b>{chosen ? text().onlyInstance(chosen.name) : text().noSuchInstance(instance)}</b>{' '}
+              <a href={hrefWith({ instance: null })}>{text().allInstances}</a>
+            </p>
+          )}
           {portrait.value && (
             <>
               {series ? (
                 <Timeline
+                  service={service}
+                  own={own}
                   course={portrait.value.course}
                   series={series}
                   range={within}
@@ -139,12 +161,32 @@ function Service({ service }: { service: string }) {
               {cutShort && <PartialNotice reason={cutShort} onward={again} />}
               <div class="book">
                 <div>
-                  <Operations service={service} portrait={portrait.value} />
-                  <Instances service={service} instances={instances} range={within} />
+                  <Operations own={own} portrait={portrait.value} />
+                  <ServiceSlos service={service} />
+                  {runtime.value && (
+                    <>
+                      <Instances service={service} runtime={runtime.value} range={within} />
+                      <RuntimeCharts
+                        service={service}
+                        runtime={runtime.value}
+                        hasDatabase={portrait.value.callees.some(({ kind }) => kind === 'database')}
+                      />
+                    </>
+                  )}
                 </div>
                 <aside class="notes">
-                  <Neighbours title={text().callers} service={service} all={portrait.value.callers} />
-                  <Neighbours title={text().callees} service={service} all={portrait.value.callees} />
+                  <Neighbours
+                    title={text().callers}
+                    service={service}
+                    all={portrait.value.callers}
+                    shown={portrait.value.shown}
+                  />
+                  <Neighbours
+                    title={text().callees}
+                    service={service}
+                    all={portrait.value.callees}
+                    shown={portrait.value.shown}
+                  />
                   {portrait.value.node?.proxy && <Sidecar service={service} proxy={portrait.value.node.proxy} />}
                   <PatternsOf q={own} range={within} of={of} />
                 </aside>

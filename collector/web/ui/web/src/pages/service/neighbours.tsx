@@ -1,7 +1,8 @@
 // Who calls a service, whom it calls, and what its sidecar did.
 import { count, share } from '../../frame/figures';
-import { carried } from '../../frame/range';
+import { carried, type Range } from '../../frame/range';
 import { href } from '../../frame/router';
+import { period } from '../../frame/time';
 import { isSlower } from '../../lib/request-series';
 import { proxyText, refusedIn } from '../../lib/proxies';
 import { condition } from '../../lib/query-syntax';
@@ -14,7 +15,15 @@ import { text } from './texts';
 /** From this share on, failures are shown instead of the duration. */
 const FAILING = 0.01;
 
-export function Neighbours({ title, service, all }: { title: string; service: string; all: Neighbour[] }) {
+interface NeighboursProps {
+  title: string;
+  service: string;
+  all: Neighbour[];
+  /** The time that their figures cover. */
+  shown: Range;
+}
+
+export function Neighbours({ title, service, all, shown }: NeighboursProps) {
   const isFailing = ({ errors, requests }: Neighbour) => errors / Math.max(1, requests) >= FAILING;
   const isTroubled = (one: Neighbour) => Number(isFailing(one) || isSlower(one.p95_nano, one.usually));
   const [rows, more] = useFold(
@@ -24,7 +33,9 @@ export function Neighbours({ title, service, all }: { title: string; service: st
   if (all.length === 0) return null;
   return (
     <section class="neighbours">
-      <h2>{title}</h2>
+      <h2>
+        {title} <small>{period(shown)}</small>
+      </h2>
       <ul>
         {rows.map((one) => (
           <li key={one.name}>
@@ -47,9 +58,9 @@ export function Neighbours({ title, service, all }: { title: string; service: st
             {isFailing(one) ? (
               <b>{text().errorRate(share(one.errors / one.requests))}</b>
             ) : isSlower(one.p95_nano, one.usually) ? (
-              <b class="slow">{took(one.p95_nano)}</b>
+              <b class="slow">p95 {took(one.p95_nano)}</b>
             ) : (
-              <span>{took(one.p95_nano)}</span>
+              <span>p95 {took(one.p95_nano)}</span>
             )}
           </li>
         ))}

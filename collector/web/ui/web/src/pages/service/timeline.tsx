@@ -1,20 +1,29 @@
-// One time axis for a service's requests, trouble, durations and versions. A deployment is a line through all of them.
+// A service's requests, their latency, and its versions over time. A deployment is a line through the charts.
+import { useMemo } from 'preact/hooks';
 import { duration, short } from '../../frame/figures';
 import type { Range } from '../../frame/range';
 import { clock } from '../../frame/time';
-import { isSlower, type Course, type Series } from '../../lib/request-series';
+import { seriesWidth, type Course, type Series } from '../../lib/request-series';
 import type { Findings } from '../../lib/findings';
-import type { Version } from '../../lib/instances';
+import type { Runtime } from '../../lib/instances';
 import { at } from '../../lib/scale';
-import { lineOf } from '../../components/sparkline';
+import { ChartActions } from '../../components/chart-actions';
+import { Plot } from '../../components/plot';
 import { VolumeChart } from '../../components/volume-chart';
+import { BUCKETS } from './calls';
 import { text } from './texts';
 
-const [WIDE, HIGH] = [1200, 76];
+const LATENCY_HIGH = 180;
+const PERCENTILES = ['p50', 'p95', 'p99'] as const;
+/** The distances that the labels of the latency scale may have, in nanoseconds. */
+const LATENCY_STEPS = Array.from({ length: 12 }, (_, power) => [1, 2, 5].map((one) => one * 10 ** (power + 2))).flat();
 /** More versions are the newest of them. */
 const VERSIONS_MAX = 6;
 
 interface Drawn {
+  service: string;
+  /** The search for the spans of the service, or of its chosen instance. */
+  own: string;
   course: Course;
   series: Series;
   range: Range;
@@ -22,7 +31,7 @@ interface Drawn {
   isLate: boolean;
 }
 
-export function Timeline({ course, series, range, releases, isLate }: Drawn) {
+export function Timeline({ service, own, course, series, range, releases, isLate }: Drawn) {
   const { start, interval } = course;
   const bars = series.all.map((all, index) => ({
     start: start + index * interval,
@@ -33,7 +42,7 @@ export function Timeline({ course, series, range, releases, isLate }: Drawn) {
   // The first and the last bucket with requests may have data for only a part of their time, which would understate a rate.
   const hasWholeBucket = series.all.findLastIndex(Boolean) - series.all.findIndex(Boolean) >= 2;
   const perSecond = (of: number[]) => (most: string) =>
-    hasWholeBucket ? `${short(Math.max(...of) / (interval / 1000))}/s` : most;
+    hasWholeBucket ? `${short(Math.max(...of) / (interval / 1000))} req/s` : most;
   const scale = {
     above: perSecond(series.all),
     below: perSecond(bars.map((bar) => bar.errors + bar.warnings)),
@@ -43,66 +52,64 @@ export function Timeline({ course, series, range, releases, isLate }: Drawn) {
     time: Date.parse(time),
     text: text().deployed(version, clock(Date.parse(time))),
   }));
+  const times = useMemo(() => series.all.map((_, index) => (start + (index + 0.5) * interval) / 1000), [series]);
+  const lines = useMemo(() => PERCENTILES.map((name) => ({ name, values: series[name] })), [series]);
+  const requests = `${own} (kind in (server, consumer) OR NOT (parent_span_id:* OR kind in (client, producer)))`;
+  const percentiles = PERCENTILES.map((name) => `${name}(duration) as ${name}`).join(', ');
   return (
-    <VolumeChart bars={bars} interval={interval} range={range} marks={marks} scale={scale} isLate={isLate}>
-      <Durations series={series} x={(index) => at(start + (index + 0.5) * interval, range) * WIDE} />
-    </VolumeChart>
-  );
-}
-
-function Durations({ series: { p50, p95 }, x }: { series: Series; x: (index: number) => number }) {
-  const known = (of: (number | null)[]) => of.filter((one) => one !== null);
-  const powers = [...known(p50), ...known(p95)].map((one) => Math.log10(Math.max(1, one)));
-  if (powers.length === 0) return null;
-  // At least a factor of ten, so that noise does not look like a change.
-  const low = Math.min(...powers) - 0.1;
-  const high = Math.max(low + 1.2, Math.max(...powers) + 0.1);
-  const y = (nanoseconds: number) =>
-    HIGH - 4 - ((Math.log10(Math.max(1, nanoseconds)) - low) / (high - low)) * (HIGH - 16);
-  const every = Math.ceil((high - low) / 4);
-  const lines = Array.from({ length: 20 }, (_, power) => power)
-    .filter((power) => power >= low && power <= high && power % every === 0)
-    .map((power) => 10 ** power);
-  const usual = known(p95).toSorted((a, b) => a - b)[known(p95).length >> 2];
-  // The percentile of a few requests jumps by chance, so only a run of four high values is marked.
-  const isRun = (from: number) => [0, 1, 2, 3].every((by) => isSlower(p95[from + by], usual));
-  const slow = p95.map((one, index) => ([0, 1, 2, 3].some((back) => isRun(index - back)) ? one : null));
-  const [median = 0, tail = 0] = [known(p50).at(-1), known(p95).at(-1)];
-  const tailAt = Math.min(y(tail), HIGH - 18);
-  return (
-    <div class="durations">
-      <svg viewBox={`0 0 ${WIDE} ${HIGH}`} preserveAspectRatio="none" role="img" aria-label={text().durations}>
-        <path class="base" d={lines.map((one) => `M0 ${y(one).toFixed(1)}H${WIDE}`).join('')} />
-        <path class="p50" d={lineOf(p50, x, y)} />
-        <path d={lineOf(p95, x, y)} />
-        <path class="slow" d={lineOf(slow, x, y)} />
-      </svg>
-      {lines.map((one) => (
-        <small key={one} style={{ top: `${y(one) - 14}px` }}>
-          {duration(one).replace(/\.0+ /, ' ')}
-        </small>
-      ))}
-      <small class="last" style={{ top: `${tailAt - 7}px` }}>
-        p95 {duration(tail)}
-      </small>
-      <small class="last" style={{ top: `${Math.max(y(median), tailAt + 13) - 7}px` }}>
-        p50 {duration(median)}
-      </small>
+    <div class="timeline">
+      <section class="plot">
+        <header>
+          <h2>
+            {text().traffic} <small>{text().trafficHint}</small>
+          </h2>
+          <ChartActions
+            language="spans"
+            kind="volume"
+            query={requests}
+            title={`${service}: ${text().traffic}`}
+            service={service}
+          />
+        </header>
+        <VolumeChart bars={bars} interval={interval} range={range} marks={marks} scale={scale} isLate={isLate} />
+      </section>
+      <div class="latency">
+        <Plot
+          title={text().latency}
+          level="h2"
+          times={times}
+          lines={lines}
+          figure={duration}
+          steps={LATENCY_STEPS}
+          marks={marks.map(({ time }) => ({ time, text: '' }))}
+          high={LATENCY_HIGH}
+          actions={
+            <ChartActions
+              language="spans"
+              kind="chart"
+              query={`${requests} | stats ${percentiles} by ${seriesWidth(range, BUCKETS)}`}
+              title={`${service}: ${text().latency}`}
+              service={service}
+            />
+          }
+        />
+      </div>
     </div>
   );
 }
 
 /** A line for each version, as long as it ran. */
-export function Versions({ versions, range }: { versions: Version[]; range: Range }) {
+export function Versions({ versions, range }: { versions: Runtime['versions']; range: Range }) {
   return (
     <ol class="runs" aria-label={text().versions}>
-      {versions.slice(-VERSIONS_MAX).map(({ version, first, last, instances }) => {
-        const [from, to] = [at(first, range) * 100, at(last, range) * 100];
+      {versions.slice(-VERSIONS_MAX).map(({ version, first_time, last_time, instance_count }) => {
+        const from = at(Date.parse(first_time), range) * 100;
+        const to = at(Date.parse(last_time), range) * 100;
         return (
           <li key={version}>
             <i style={{ left: `${from}%`, right: `${100 - to}%` }} />
-            <span style={from > 70 ? { right: `${100 - from}%` } : { left: `${from}%` }}>
-              {version}, {text().instanceCount(instances)}
+            <span style={from > 70 ? { right: `${100 - from}%` } : { left: `${from}%`, maxWidth: `${100 - from}%` }}>
+              {version}, {text().instanceCount(instance_count)}
             </span>
           </li>
         );
