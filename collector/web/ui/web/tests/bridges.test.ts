@@ -83,6 +83,15 @@ test('the page of caches shows rates, hits, namespaces, the keys that are used m
   await page.getByRole('textbox', { name: 'Look up a key' }).fill('user:absent');
   await page.keyboard.press('Enter');
   await page.getByText('key not found').waitFor();
+  // The history and the rate of the last minute are there at once, although the traffic has ended before the page opens.
+  const stored = `${WEB}/api/v1/query?query=${encodeURIComponent('outrigger_cache_keys == 20')}&time=`;
+  const lastSecond = () => Math.floor(Date.now() / 1000);
+  await expect.poll(async () => (await fetch(stored + lastSecond())).text(), { timeout: 60_000 }).toContain('"20"');
+  const result = [{ metric: { outcome: 'read' }, value: [0, '1.5'] }];
+  await page.route('**/api/v1/query?*', (route) => route.fulfill({ json: { data: { result } } }));
+  await page.reload();
+  await page.locator('.history .plot:has(h3:text-is("Keys")) .legend', { hasText: '20' }).waitFor();
+  await page.locator('.finding h1', { hasText: '1.50 req/s' }).waitFor();
   expect(troubles).toEqual([]);
   await context.close();
 });

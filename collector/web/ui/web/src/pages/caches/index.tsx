@@ -1,5 +1,5 @@
-// The Caches page: problems, request rate, hit rate, latency and memory use, then keys and slow commands.
-import { useEffect, useRef, useState } from 'preact/hooks';
+// The Caches page: problems, request rate, hit rate, latency and memory use, their history, then keys and slow commands.
+import { useEffect, useRef } from 'preact/hooks';
 import { bytes, count, duration, share, short } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
 import { hrefWith, param } from '../../frame/router';
@@ -21,19 +21,22 @@ import {
   type Overview,
   type Stretch,
 } from './calls';
+import { History } from './history';
 import { Keys } from './keys';
+import { storedMinute } from './stored';
 import { text } from './texts';
 import './caches.css';
 
 const LOOK_MS = 2000;
-/** Stretches that are drawn: four minutes. */
-const DRAWN = 120;
+/** Until the page has watched the cache for this long, its rates come from the stored metrics. */
+const WATCHED_SECONDS_LEAST = 45;
 /** A shorter time without requests is normal for a cache with little traffic. */
 const QUIET_SECONDS_LEAST = 10;
 /** Share of hits below which eviction is worth a word. */
 const HITS_LEAST = 0.8;
 /** Share of requests that may be refused before it is the news. */
 const REFUSED_MOST = 0.01;
+const NOTHING_WATCHED = { seconds: 0, refused: 0, evicted: 0, p50: null, p95: null };
 
 export default function Caches() {
   useTitle(text().title);
@@ -41,39 +44,37 @@ export default function Caches() {
   return (
     <>
       <BridgeChoice kind="caches" all={all} chosen={chosen} />
-      {chosen !== undefined && <Cache key={chosen} name={chosen} />}
+      {chosen !== undefined && <Cache key={chosen} name={chosen} isOnly={all.value?.length === 1} />}
     </>
   );
 }
 
-function Cache({ name }: { name: string }) {
+function Cache({ name, isOnly }: { name: string; isOnly: boolean }) {
   const { value, error, again } = useLoad(`cache ${name}`, (signal) => overview(name, signal));
+  // The stored metrics are those of all caches. The page is complete without them, so a failure is not shown.
+  const stored = useLoad(isOnly ? `minute ${name}` : null, storedMinute).value;
   const responses = useRef<Overview[]>([]);
-  const [stretches, setStretches] = useState<Stretch[]>([]);
+  if (value && value !== responses.current.at(-1)) responses.current = lastMinute(responses.current, value);
   useEffect(() => {
-    const before = responses.current.at(-1);
-    if (value && before) {
-      const stretch = between(before, value);
-      setStretches((old) => (stretch ? [...old, stretch].slice(-DRAWN) : []));
-    }
-    if (value && value !== before) responses.current = lastMinute(responses.current, value);
     // The first rates come soon.
-    const next = setTimeout(again, value && stretches.length === 0 ? LOOK_MS / 2 : LOOK_MS);
+    const next = setTimeout(again, responses.current.length === 1 ? LOOK_MS / 2 : LOOK_MS);
     return () => clearTimeout(next);
   }, [value, error]);
   if (!value) return error ? <ErrorNotice error={error} again={again} /> : null;
-  // The headline and the figures cover a minute, or the time since the page was opened.
-  const oldest = responses.current[0] ?? value;
-  const latest = between(oldest, value) ?? undefined;
   // A backend may have keys and clients of its own.
   const isUnused =
     !value.backend && readsOf(value) + value.commands.write + value.commands.other === 0 && value.keys === 0;
+  // The headline and the figures cover a minute.
+  const watched = between(responses.current[0] ?? value, value) ?? undefined;
+  const isTooShort = (watched?.seconds ?? 0) < WATCHED_SECONDS_LEAST;
+  const latest =
+    stored && isTooShort && !isUnused && !value.backend ? { ...NOTHING_WATCHED, ...watched, ...stored } : watched;
   return (
     <>
       <Finding cache={value} latest={latest} isUnused={isUnused} />
       {error && <ErrorNotice error={error} again={again} />}
       <Figures cache={value} latest={latest} />
-      {stretches.length > 2 && <Chart stretches={stretches} />}
+      <History hasBackend={value.backend !== null} isRemote={name !== 'local'} isShared={!isOnly} />
       <Keys cache={name} />
       {!value.backend && <Namespaces cache={value} />}
       {!isUnused && <Hot cache={name} />}
@@ -188,30 +189,6 @@ function Figures({ cache, latest }: { cache: Overview; latest: Stretch | undefin
         </div>
       ))}
     </dl>
-  );
-}
-
-/** Requests a second over the last minutes; what finds nothing is darker. */
-function Chart({ stretches }: { stretches: Stretch[] }) {
-  const rates = stretches.map((stretch) => stretch.reads + stretch.writes);
-  const most = Math.max(...rates, 1e-9);
-  const label = text().chart(short(Math.min(...rates)), short(Math.max(...rates)));
-  return (
-    <figure class="rates">
-      <svg viewBox={`0 0 ${DRAWN} 40`} preserveAspectRatio="none" role="img" aria-label={label}>
-        {stretches.map((stretch, index) => {
-          const height = ((rates[index] ?? 0) / most) * 40;
-          const missed = (stretch.hits === null ? 0 : ((1 - stretch.hits) * stretch.reads) / most) * 40;
-          return (
-            <g key={index}>
-              <rect x={index} y={40 - height} width="0.8" height={height} />
-              <rect class="miss" x={index} y={40 - missed} width="0.8" height={missed} />
-            </g>
-          );
-        })}
-      </svg>
-      <figcaption>{label}</figcaption>
-    </figure>
   );
 }
 
