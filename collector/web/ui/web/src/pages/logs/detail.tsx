@@ -1,4 +1,4 @@
-// What an open record holds: its attributes, each with what can be done with it, long texts below them, and the ways on.
+// What an open record holds: its own fields, each with what can be done with it, long texts below them, its folded resource, and the ways on.
 import { getJson, type Record_ } from '../../api/client';
 import { duration } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
@@ -22,21 +22,32 @@ interface Entry {
   value: unknown;
 }
 
-/** All that was sent with a record, in the order in which people look for it. */
-export function entriesOf(record: Record_): Entry[] {
-  const out: Entry[] = [];
-  const put = (field: string, value: unknown) => {
-    if (value !== undefined && value !== '' && !out.some((entry) => entry.field === field)) out.push({ field, value });
-  };
-  for (const [key, value] of Object.entries(record.attributes ?? {})) put(fieldName(key), value);
-  put('event_name', record.event_name);
-  for (const [key, value] of Object.entries(record.resource ?? {}))
-    if (key !== 'service.name') put(fieldName(key), value);
-  put('scope_name', record.scope?.name);
-  for (const [key, value] of Object.entries(record.scope?.attributes ?? {})) put(fieldName(key), value);
-  put('trace_id', record.trace_id);
-  put('span_id', record.span_id);
-  return out;
+/** Attributes that say which code wrote a record, and those that say what it threw. */
+const ORIGIN = /^(?:logger|log\.logger|logger[._]name|thread\.name|code\..*)$/;
+const EXCEPTION = ['exception.type', 'exception.message', 'exception.stacktrace'];
+
+/**
+ * All that was sent with a record, in the order in which people look for it. `own` has its logger, trace, exception and other attributes.
+ * `resource` is the same for all records of a process.
+ */
+export function entriesOf(record: Record_): { own: Entry[]; resource: Entry[] } {
+  const seen = new Set<string>();
+  const unseen = (all: Entry[]) =>
+    all.filter(({ field, value }) => value !== undefined && value !== '' && !seen.has(field) && seen.add(field));
+  const named = (pairs: [string, unknown][]) => pairs.map(([key, value]) => ({ field: fieldName(key), value }));
+  const attributes = Object.entries(record.attributes ?? {});
+  const own = unseen([
+    { field: 'scope_name', value: record.scope?.name },
+    ...named(attributes.filter(([key]) => ORIGIN.test(key))),
+    { field: 'trace_id', value: record.trace_id },
+    { field: 'span_id', value: record.span_id },
+    { field: 'event_name', value: record.event_name },
+    ...named(EXCEPTION.flatMap((wanted) => attributes.filter(([key]) => key === wanted))),
+    ...named(attributes),
+    ...named(Object.entries(record.scope?.attributes ?? {})),
+  ]);
+  const resource = Object.entries(record.resource ?? {}).filter(([key]) => key !== 'service.name');
+  return { own, resource: unseen(named(resource)) };
 }
 
 function shown(value: unknown): string {
@@ -54,11 +65,8 @@ export function Detail({
   q: string;
   around: string;
 }) {
-  const entries = entriesOf(record).map((entry) => ({ ...entry, text: shown(entry.value) }));
-  const isLong = (value: string) => value.length > SHORT || value.includes('\n');
+  const { own, resource } = entriesOf(record);
   const body = typeof record.body === 'string' ? plain(record.body) : JSON.stringify(record.body, null, 2);
-  const brief = entries.filter((entry) => !isLong(entry.text));
-  const long = entries.filter((entry) => isLong(entry.text));
   const structure = structureOf(record.body);
   // A list as the whole body has no fields that a query could name.
   const actions = Array.isArray(structure)
@@ -73,6 +81,40 @@ export function Detail({
           <StackTrace value={body} />
         )
       )}
+      <Fields all={own} columns={columns} q={q} />
+      {resource.length > 0 && (
+        <details class="resource">
+          <summary>{text().resource(resource.length)}</summary>
+          <Fields all={resource} columns={columns} q={q} />
+        </details>
+      )}
+      <p class="go">
+        {record.trace_id && <TraceLink id={record.trace_id} span={record.span_id} />}
+        <a href={around}>
+          {text().around} <kbd>Shift C</kbd>
+        </a>
+        {originLinks(record, carried()).map((link) => (
+          <a key={link.href} href={link.href}>
+            {link.text}
+          </a>
+        ))}
+        <CopyText value={typeof record.body === 'string' ? record.body : body} hint="y" />
+        <CopyText value={JSON.stringify(record, null, 2)} label={text().asJson} />
+      </p>
+    </div>
+  );
+}
+
+/** Short values in a list, and long ones below it. */
+function Fields({ all, columns, q }: { all: Entry[]; columns: string[]; q: string }) {
+  const entries = all.map((entry) => ({ ...entry, text: shown(entry.value) }));
+  // The logger stays first, although its name in Java is often long.
+  const isLong = ({ field, text: value }: Entry & { text: string }) =>
+    value.length > (field === 'scope_name' ? 2 * SHORT : SHORT) || value.includes('\n');
+  const brief = entries.filter((entry) => !isLong(entry));
+  const long = entries.filter(isLong);
+  return (
+    <>
       <dl style={{ '--names': `${Math.min(NAME_MOST, Math.max(0, ...brief.map(({ field }) => field.length)))}ch` }}>
         {brief.map((entry) => (
           <div key={entry.field}>
@@ -93,20 +135,7 @@ export function Detail({
           <Whole value={entry.value} written={entry.text} />
         </section>
       ))}
-      <p class="go">
-        {record.trace_id && <TraceLink id={record.trace_id} span={record.span_id} />}
-        <a href={around}>
-          {text().around} <kbd>Shift C</kbd>
-        </a>
-        {originLinks(record, carried()).map((link) => (
-          <a key={link.href} href={link.href}>
-            {link.text}
-          </a>
-        ))}
-        <CopyText value={typeof record.body === 'string' ? record.body : body} hint="y" />
-        <CopyText value={JSON.stringify(record, null, 2)} label={text().asJson} />
-      </p>
-    </div>
+    </>
   );
 }
 

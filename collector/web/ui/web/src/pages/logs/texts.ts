@@ -25,6 +25,7 @@ export const text = texts({
     noColumn: 'Remove column',
     around: 'Show context',
     asJson: 'Copy as JSON',
+    resource: (count: number) => `Resource attributes (${count})`,
     trace: 'Trace',
     find: 'Find',
     traceOf: (took: string, spans: number, failed: number) =>
@@ -76,6 +77,7 @@ export const text = texts({
     noColumn: '열 제거',
     around: '컨텍스트 보기',
     asJson: 'JSON으로 복사',
+    resource: (count: number) => `리소스 속성 (${count})`,
     trace: '트레이스',
     find: '찾기:',
     traceOf: (took: string, spans: number, failed: number) =>

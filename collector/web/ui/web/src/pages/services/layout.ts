@@ -1,13 +1,21 @@
-// Where the map puts its nodes and streams. Columns and order come from dagre; the streams are drawn by our own measures.
+// Where the map puts its nodes and streams. dagre gives the columns, and within each column the heights of its nodes and of the streams
+// that pass it. A stream is level within a column and bends only between two, so it never touches a node on its way.
 import { Graph, layout } from '@dagrejs/dagre';
-import { refusedIn } from '../../lib/proxies';
 import type { Graph as Services } from '../../lib/spans';
 
 /** The drawing: as wide as the page of the design; a node is a stretch of line with its name on it. */
-export const WIDE = 1272;
-const NODE = 168;
-const ROW = 80;
-const TOP = 50;
+const WIDE = 1272;
+export const NODE = 168;
+/** The room of a node's name above its line, and of each line of figures below it. */
+export const ABOVE = 20;
+export const LINE = 15;
+const THICK_MAX = 11;
+/** The least room between two columns. A map with many columns is wider, and is scaled down. */
+const GAP_MIN = 40;
+const MARGIN = 8;
+/** A call back to an earlier column is a thin line with an arrow. */
+const BACK_THICK = 2;
+const ARROW = 8;
 
 export interface Placed {
   name: string;
@@ -23,12 +31,17 @@ export interface Placed {
 export interface Stream {
   path: string;
   bad: string;
+  /** Empty for a call to a later column. */
+  arrow: string;
 }
 
 export interface Map_ {
   nodes: Placed[];
   streams: Stream[];
-  high: number;
+  wide: number;
+  /** A stream may pass above all nodes, where heights are negative. */
+  top: number;
+  bottom: number;
   /** The nodes that are not drawn. */
   left: number;
 }
@@ -42,6 +55,17 @@ const CENTRES = 3;
 const NEIGHBOURS = 2;
 
 type Node = Services['nodes'][number];
+type Edge = Services['edges'][number];
+
+interface Point {
+  x: number;
+  y: number;
+}
+
+/** A cut through a stream: its upper side and its thickness. */
+interface Section extends Point {
+  thick: number;
+}
 
 /** The nodes that are drawn: all, or the first of those in `troubled` with their neighbours; without any trouble, the busiest. */
 export function drawnOf({ nodes, edges }: Services, troubled: string[]): Node[] {
@@ -69,52 +93,58 @@ export function drawnOf({ nodes, edges }: Services, troubled: string[]): Node[] 
   return busiest.filter(({ name }) => names.has(name));
 }
 
-export function place(graph: Services, troubled: string[]): Map_ {
+/** `linesOf` gives the number of lines that are written below a node. */
+export function place(graph: Services, troubled: string[], linesOf: (name: string) => number = () => 1): Map_ {
   const nodes = drawnOf(graph, troubled);
-  const names = new Set(nodes.map((node) => node.name));
-  const edges = graph.edges.filter((edge) => edge.from !== edge.to && names.has(edge.from) && names.has(edge.to));
+  const ids = new Map(nodes.map(({ name }, index) => [name, `n${index}`]));
+  const idOf = (name: string) => ids.get(name) ?? '';
+  const edges = graph.edges.filter(({ from, to }) => from !== to && ids.has(from) && ids.has(to));
+  const heightOf = (name: string) => ABOVE + THICK_MAX + linesOf(name) * LINE + 4;
   const drawn = new Graph({ directed: true })
-    .setGraph({ rankdir: 'LR', ranker: 'network-simplex', nodesep: 10, ranksep: 100 })
+    .setGraph({ rankdir: 'LR', nodesep: 10, edgesep: THICK_MAX + 3, ranksep: 100, marginy: MARGIN })
     .setDefaultEdgeLabel(() => ({}));
-  for (const node of nodes) drawn.setNode(node.name, { width: NODE, height: 20 });
-  for (const edge of edges) drawn.setEdge(edge.from, edge.to, { weight: 1 });
+  for (const { name } of nodes) drawn.setNode(idOf(name), { width: NODE, height: heightOf(name) });
+  for (const { from, to } of edges) drawn.setEdge(idOf(from), idOf(to), { weight: 1 });
   layout(drawn);
-  const at = (name: string) => drawn.node(name) as unknown as { x: number; y: number };
-  const columns = [...new Set(nodes.map((node) => Math.round(at(node.name).x)))].sort((a, b) => a - b);
-  const step = columns.length > 1 ? (WIDE - NODE) / (columns.length - 1) : 0;
+
+  const centreOf = (name: string) => drawn.node(idOf(name)) as unknown as Point;
+  const columns = [...new Set(nodes.map(({ name }) => Math.round(centreOf(name).x)))].sort((a, b) => a - b);
+  const columnOf = ({ x }: Point) => columns.indexOf(Math.round(x));
+  const wide = Math.max(WIDE, columns.length * (NODE + GAP_MIN) - GAP_MIN);
+  const step = columns.length > 1 ? (wide - NODE) / (columns.length - 1) : 0;
   const most = Math.max(1, ...nodes.map((node) => node.requests));
-  const thick = (requests: number) => Math.max(2, 11 * Math.sqrt(requests / most));
-  const placed = new Map<string, Placed>();
-  for (const [column, x] of columns.entries()) {
-    const here = nodes.filter((node) => Math.round(at(node.name).x) === x).sort((a, b) => at(a.name).y - at(b.name).y);
-    let free = 0;
-    for (const node of here) {
-      // As dagre has it, but on rows, and never over each other.
-      const row = Math.max(free, Math.round(at(node.name).y / 32));
-      free = row + 1;
-      const wide = thick(node.requests);
-      placed.set(node.name, {
-        name: node.name,
-        kind: node.kind,
-        node,
-        x: column * step,
-        y: row,
-        thick: wide,
-        bad: badOf(node, wide),
-      });
-    }
-  }
-  const rows = [...new Set([...placed.values()].map((node) => node.y))].sort((a, b) => a - b);
-  for (const node of placed.values()) node.y = TOP + rows.indexOf(node.y) * ROW;
+  const thickOf = (requests: number) => Math.max(2, THICK_MAX * Math.sqrt(Math.min(1, requests / most)));
+  const placed = new Map(
+    nodes.map((node): [string, Placed] => {
+      const { name, kind } = node;
+      const thick = thickOf(node.requests);
+      const x = columnOf(centreOf(name)) * step;
+      const y = centreOf(name).y - heightOf(name) / 2 + ABOVE;
+      return [name, { name, kind, node, x, y, thick, bad: badOf(node, thick) }];
+    }),
+  );
+
+  let top = 0;
+  let bottom = Math.max(0, ...nodes.map(({ name }) => centreOf(name).y + heightOf(name) / 2));
+  const streams = edges.map((edge) => {
+    const ends = [edge.from, edge.to].map((name) => columnOf(centreOf(name)));
+    const { points } = drawn.edge(idOf(edge.from), idOf(edge.to)) as unknown as { points: Point[] };
+    const passing = points.filter(
+      (point) => columnOf(point) > Math.min(...ends) && columnOf(point) < Math.max(...ends),
+    );
+    const lanes = passing.map((point) => ({ x: columnOf(point) * step, y: point.y })).sort((a, b) => a.x - b.x);
+    top = Math.min(top, ...lanes.map(({ y }) => y - THICK_MAX));
+    bottom = Math.max(bottom, ...lanes.map(({ y }) => y + THICK_MAX));
+    const from = placed.get(edge.from) as Placed;
+    const to = placed.get(edge.to) as Placed;
+    return to.x > from.x ? forward(edge, from, to, lanes, thickOf(edge.requests)) : backward(edge, from, to, lanes);
+  });
   return {
     nodes: [...placed.values()],
-    streams: edges.map((edge) =>
-      stream(edge, placed.get(edge.from) as Placed, placed.get(edge.to) as Placed, thick(edge.requests)),
-    ),
-    high:
-      TOP +
-      Math.max(0, rows.length - 1) * ROW +
-      (graph.edges.some((edge) => refusedIn(edge.proxy) > 0) ? 64 : nodes.some((node) => node.proxy) ? 48 : 32),
+    streams,
+    wide,
+    top,
+    bottom: bottom + MARGIN,
     left: graph.nodes.length - nodes.length,
   };
 }
@@ -123,21 +153,55 @@ function badOf({ requests, errors }: { requests: number; errors: number }, wide:
   return errors > 0 ? Math.max(1, (errors / Math.max(1, requests)) * wide) : 0;
 }
 
-/** A band from one line to the next; its lower side fails. A call back to an earlier column leaves and comes from the ends. */
-function stream(edge: Services['edges'][number], from: Placed, to: Placed, wide: number): Stream {
-  const [x1, x2] = [from.x + NODE, to.x];
-  const middle = x2 > x1 ? (x1 + x2) / 2 : x1 + 60;
-  const back = x2 > x1 ? middle : x2 - 60;
-  const leaves = Math.min(wide, from.thick);
-  const comes = Math.min(wide, to.thick);
+/** The sections at both sides of each column that a stream passes. */
+function through(lanes: Point[], thick: number): Section[] {
+  return lanes.flatMap(({ x, y }) => [x, x + NODE].map((side) => ({ x: side, y: y - thick / 2, thick })));
+}
+
+/** A band from one line to another; its lower side fails. */
+function forward(edge: Edge, from: Placed, to: Placed, lanes: Point[], thick: number): Stream {
+  const leaves = Math.min(thick, from.thick);
   // What goes up leaves at the upper side of the line, what goes down at its lower side.
-  const top = to.y < from.y ? from.y : from.y + from.thick - leaves;
-  const band = (over: number, under: number, left: number, right: number) =>
-    `M${x1} ${over}C${middle} ${over} ${back} ${under} ${x2} ${under}V${under + right}C${back} ${under + right} ${middle} ${over + left} ${x1} ${over + left}Z`;
-  const bad = badOf(edge, leaves);
-  const badAtEnd = badOf(edge, comes);
-  return {
-    path: band(top, to.y, leaves, comes),
-    bad: bad ? band(top + leaves - bad, to.y + comes - badAtEnd, bad, badAtEnd) : '',
-  };
+  const top = (lanes[0] ?? to).y < from.y ? from.y : from.y + from.thick - leaves;
+  const sections = [
+    { x: from.x + NODE, y: top, thick: leaves },
+    ...through(lanes, thick),
+    { x: to.x, y: to.y, thick: Math.min(thick, to.thick) },
+  ];
+  return { path: band(sections), bad: failing(edge, sections), arrow: '' };
+}
+
+/** A thin band from the left end of the caller to the right end of the callee. It keeps below their lines, apart from a call the other way. */
+function backward(edge: Edge, from: Placed, to: Placed, lanes: Point[]): Stream {
+  const below = ({ y, thick }: Placed) => y + thick + ARROW / 2;
+  const tip = { x: to.x + NODE, y: below(to) + BACK_THICK / 2 };
+  const sections = [
+    { x: tip.x + ARROW, y: below(to), thick: BACK_THICK },
+    ...through(lanes, BACK_THICK),
+    { x: from.x, y: below(from), thick: BACK_THICK },
+  ];
+  const corners = [-1, 1].map((side) => `L${tip.x + ARROW} ${tip.y + (side * ARROW) / 2}`);
+  return { path: band(sections), bad: failing(edge, sections), arrow: `M${tip.x} ${tip.y}${corners.join('')}Z` };
+}
+
+function failing(edge: Edge, sections: Section[]): string {
+  if (edge.errors === 0) return '';
+  return band(sections.map(({ x, y, thick }) => ({ x, y: y + thick - badOf(edge, thick), thick: badOf(edge, thick) })));
+}
+
+/** The outline through sections that go from left to right. */
+function band(sections: Section[]): string {
+  const lower = sections.map(({ x, y, thick }) => ({ x, y: y + thick })).reverse();
+  return `M${curve(sections)}L${curve(lower)}Z`;
+}
+
+function curve(points: Point[]): string {
+  const pair = (x: number, y: number) => `${x.toFixed(1)} ${y.toFixed(1)}`;
+  const pieces = points.map(({ x, y }, index) => {
+    const before = points[index - 1];
+    if (!before) return pair(x, y);
+    const middle = (before.x + x) / 2;
+    return `C${pair(middle, before.y)} ${pair(middle, y)} ${pair(x, y)}`;
+  });
+  return pieces.join('');
 }

@@ -109,10 +109,14 @@ export function SpanDetail({ node, tree, trace }: { node: Node; tree: Tree; trac
           )}
         </p>
       )}
-      <h3>{text().from}</h3>
-      <dl>
-        <Values of={span.resource} />
-      </dl>
+      <details class="resource">
+        <summary>
+          {text().from} ({Object.keys(span.resource ?? {}).length})
+        </summary>
+        <dl>
+          <Values of={span.resource} />
+        </dl>
+      </details>
       <p class="go">
         <a href={href('/traces', { q: like })}>{text().like}</a>
         <a href={href('/logs', { q: records.q, since: '7d' })}>{records.label}</a>
