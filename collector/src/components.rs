@@ -10,6 +10,7 @@ use api::{Api, ApiState, ViewStore};
 use api_core::state::SignalStore;
 use api_core::state::{MetricStores, QueryState};
 use basics::{Clock, Disk, MemoryBudget, TenantName};
+use dashboard_api::{DashboardStore, SharedResults};
 use engine::expiry::{RetentionRule, RetentionRules};
 use engine::retention::RetentionSettings;
 use forwarder::{ForwardResources, ForwardRoute, Forwarder};
@@ -116,6 +117,7 @@ pub(crate) struct Components {
     pub(crate) alert_receivers: AlertReceivers,
     pub(crate) book: Arc<RuleRegistry>,
     pub(crate) views: Arc<ViewStore>,
+    pub(crate) dashboards: Arc<DashboardStore>,
     /// What answers lack of other collectors.
     pub(crate) missing: Arc<engine::MissingData>,
     /// Only with a bucket.
@@ -200,9 +202,11 @@ pub fn sql_views(
     Ok(Some(statements.join("\n")))
 }
 
-/// Verifies the files of silences, saved rules and incidents. Gives the name of each, and its number of entries or its damage.
+/// Verifies the files of alerting and of dashboards. Gives the name of each, and its number of entries or its damage.
 pub fn check_alerting_files(disk: &dyn Disk, data_dir: &Path) -> Vec<(&'static str, Result<usize, ReadError>)> {
-    RuleRegistry::check(disk, data_dir)
+    let mut files = RuleRegistry::check(disk, data_dir);
+    files.push(DashboardStore::check(disk, data_dir));
+    files
 }
 
 /// Rebuilds damaged indexes in the stores of a data directory, which must not be in use. A signal without a store gives
@@ -278,6 +282,8 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
         }
     }
     let views = Arc::new(ViewStore::open(disk.clone(), &settings.data_dir));
+    let dashboards = Arc::new(DashboardStore::open(disk.clone(), &settings.data_dir));
+    let shared_results = Arc::new(SharedResults::new(clock.clone(), &budget));
     let metric_source = MetricBackupSource {
         fleet: metrics.fleet.clone(),
         history: metrics.history.clone(),
@@ -325,6 +331,8 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
         rules: book.clone(),
         alert_receivers: alert_receivers.clone(),
         views: views.clone(),
+        dashboards: dashboards.clone(),
+        shared_results,
         external_url: external_url.into(),
         incident: None,
         collectors: None,
@@ -353,6 +361,7 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
         alert_receivers,
         book,
         views,
+        dashboards,
         missing,
         publisher,
     };

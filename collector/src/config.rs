@@ -4,6 +4,7 @@ mod bridges;
 mod bucket;
 mod chats;
 mod clickhouse;
+mod dashboards;
 mod exceptions;
 mod forward;
 mod mask;
@@ -11,12 +12,14 @@ mod quotas;
 mod retention;
 mod rules;
 mod scrape;
+mod slos;
 mod syslog;
 
 pub use self::bucket::BucketConfig;
 pub use bridges::{BridgeConfig, BridgesConfig, LocalBridges};
 pub use chats::ChatConfig;
 pub use clickhouse::ClickHouseConfig;
+pub use dashboards::DashboardsConfig;
 pub use exceptions::ExceptionsConfig;
 pub(crate) use forward::ForwardSettings;
 pub use forward::{ForwardConfig, ForwardSignal};
@@ -27,6 +30,7 @@ pub use quotas::{QuotaConfig, QuotasConfig};
 pub use retention::{RetentionLevel, RetentionRuleConfig, TenantRetentionConfig};
 pub use rules::RulesConfig;
 pub use scrape::ScrapeConfig;
+pub use slos::SloConfig;
 pub use syslog::{SyslogConfig, SyslogProtocol};
 
 use crate::components::{ComponentSettings, StorageSettings};
@@ -92,8 +96,12 @@ pub struct CollectorConfig {
     pub query: QueryConfig,
     /// How exceptions are grouped.
     pub exceptions: ExceptionsConfig,
+    /// Dashboards that are provisioned from files.
+    pub dashboards: DashboardsConfig,
     /// Recording and alerting rules, and where alerts are sent.
     pub rules: RulesConfig,
+    /// Service level objectives for the tenant of `rules`. Each gets an error budget over 30 days, and burn-rate alerts.
+    pub slos: Vec<SloConfig>,
     /// Ingestion quotas per tenant; unlimited by default. Requests over a quota are refused with a retry hint.
     pub quotas: QuotasConfig,
     /// A file of rules that parse, change, sample or drop logs and spans before they are masked and stored. It is reloaded
@@ -328,6 +336,7 @@ impl CollectorConfig {
             check.refuse(&["collector.wal.segment_size"], message, "a multiple of 4KiB, such as 16MiB");
         }
         self.exceptions.check(check);
+        self.dashboards.check(check);
         let lists = [
             ("resource_labels", &self.metrics.resource_labels),
             ("resource_labels_excluded", &self.metrics.resource_labels_excluded),
@@ -357,6 +366,7 @@ impl CollectorConfig {
             retention::check(section, &rules, check);
         }
         self.rules.check(check);
+        slos::check(&self.slos, check);
         self.scrape.check(check);
         syslog::check(&self.syslog, check);
         forward::check(&self.forward, check);
@@ -421,7 +431,7 @@ impl CollectorConfig {
                     .map(|key| key.as_str().into())
                     .collect(),
             },
-            rules: self.rules.settings(),
+            rules: self.rules.settings(&self.slos),
             forward: self.forward.iter().map(ForwardConfig::settings).collect(),
             retention_rules: self
                 .retention_rules()

@@ -24,6 +24,7 @@ mod metrics;
 mod open_incident;
 mod openapi;
 mod own_metrics;
+mod provisioned_dashboards;
 mod read_only;
 mod readiness;
 mod share;
@@ -31,16 +32,21 @@ mod threads;
 
 pub use crate::bucket::adopt::{adopt_into, evicted_parts, fetch_evicted};
 pub use alerts::rule_files::{RulesReport, check_rules};
-pub use alerts::{AlertReceiver, Matcher};
+pub use alerts::{AlertReceiver, Matcher, TestResult};
 pub use clickhouse::move_to_clickhouse;
 pub use clickhouse_writer::{MoveProgress, has_written as uses_clickhouse};
 pub use components::{check_alerting_files, check_data, rebuild_indexes, refuse_earlier_build, sql_views};
 pub use config::{
-    BridgeConfig, BridgesConfig, BucketConfig, ChatConfig, ClickHouseConfig, CollectorConfig, DropRuleConfig,
-    DropSignal, ExceptionsConfig, ForwardConfig, ForwardSignal, HttpConfig, InvalidMaskRule, LocalBridges, MaskConfig,
-    MaskExceptionsConfig, MaskPreset, MaskRuleConfig, MetricsConfig, OtlpConfig, OtlpGrpcConfig, OtlpHttpConfig,
-    QueryConfig, QuotaConfig, QuotasConfig, RetentionLevel, RetentionRuleConfig, RulesConfig, ScrapeConfig,
-    StorageConfig, SyslogConfig, SyslogProtocol, TenantRetentionConfig, WalConfig,
+    BridgeConfig, BridgesConfig, BucketConfig, ChatConfig, ClickHouseConfig, CollectorConfig, DashboardsConfig,
+    DropRuleConfig, DropSignal, ExceptionsConfig, ForwardConfig, ForwardSignal, HttpConfig, InvalidMaskRule,
+    LocalBridges, MaskConfig, MaskExceptionsConfig, MaskPreset, MaskRuleConfig, MetricsConfig, OtlpConfig,
+    OtlpGrpcConfig, OtlpHttpConfig, QueryConfig, QuotaConfig, QuotasConfig, RetentionLevel, RetentionRuleConfig,
+    RulesConfig, ScrapeConfig, SloConfig, StorageConfig, SyslogConfig, SyslogProtocol, TenantRetentionConfig,
+    WalConfig,
+};
+pub use dashboard_api::{
+    AppliedDashboard, ApplyOutcome, Dashboard, DashboardExport, DashboardList, DashboardSummary, ShownDashboard,
+    read_dashboard_file,
 };
 pub use error::CollectorError;
 pub use incident::{IncidentSummary, read_incident};

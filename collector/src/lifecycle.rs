@@ -36,6 +36,7 @@ pub struct PreparedCollector {
     context: ProcessContext,
     bridges: BridgesConfig,
     ingestion_rules: Option<std::path::PathBuf>,
+    dashboard_folder: Option<dashboard_api::DashboardFolder>,
     beside: LocalBridges,
     scraper: Scraper,
     sign_in: SignIn,
@@ -109,6 +110,7 @@ impl PreparedCollector {
             context,
             bridges,
             ingestion_rules,
+            dashboard_folder,
             beside,
             scraper,
             sign_in,
@@ -170,6 +172,10 @@ impl PreparedCollector {
         if let Some(path) = ingestion_rules {
             let rules = components.metrics.ingest.active_rules().clone();
             watch.spawn("ingestion rules", crate::ingestion_rules::watch(path, rules, watch_shutdown.clone()));
+        }
+        if let Some(folder) = dashboard_folder {
+            let store = components.dashboards.clone();
+            watch.spawn("dashboards", crate::provisioned_dashboards::watch(folder, store, watch_shutdown.clone()));
         }
         if let Some(InBucket { open, .. }) = &bucket {
             watch.spawn("bucket probe", open.clone().probe_later(watch_shutdown.clone()));
@@ -264,6 +270,7 @@ impl Collector {
             context,
             bridges: config.bridges.clone(),
             ingestion_rules: config.ingestion_rules.clone(),
+            dashboard_folder: config.dashboards.settings(),
             beside: LocalBridges::default(),
             sign_in,
             bucket,

@@ -1,4 +1,4 @@
-//! Keeps views, silences, saved rules and incidents in ClickHouse or in the bucket. With ClickHouse, leases decide which collector
+//! Keeps views, dashboards, silences, saved rules and incidents in ClickHouse or in the bucket. With ClickHouse, leases decide which collector
 //! evaluates rules and watches findings.
 //!
 //! A data directory joins each document once: it adds its own entries, together with a random token that it keeps. From then
@@ -86,7 +86,8 @@ pub(crate) fn connect(
         return;
     };
     let token = token(context);
-    let files = components.book.entries().into_iter().chain([components.views.entries()]).map(|local| {
+    let saved_pages = [components.views.entries(), components.dashboards.entries()];
+    let files = components.book.entries().into_iter().chain(saved_pages).map(|local| {
         let document = match &storage {
             Storage::Bucket(bucket) => {
                 Document::Bucket(replication::shared::Document::new(bucket.clone(), local.name(), clock.clone()).into())

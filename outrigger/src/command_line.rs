@@ -83,16 +83,24 @@ pub(crate) enum Command {
     Gate(GateArgs),
     /// Show what changed between two versions, two time ranges or two collectors
     Diff(DiffArgs),
-    /// Save, open and inspect incident files
+    /// List, acknowledge and close incidents; save and open incident files
     #[command(subcommand)]
     Incident(crate::commands::incident::IncidentCommand),
     /// Serve the Model Context Protocol (MCP) over stdio, so that editors and agents can query a collector
     Mcp(crate::commands::mcp::McpArgs),
     /// Annotate all charts with an event, such as a deployment
     Mark(MarkArgs),
+    /// List, apply and export dashboards
+    #[command(subcommand)]
+    Dashboards(crate::commands::dashboards::DashboardsCommand),
     /// Manage alert silences
     #[command(subcommand)]
     Silence(crate::commands::silence::SilenceCommand),
+    /// Manage service level objectives, and show their error budgets
+    #[command(subcommand)]
+    Slo(crate::commands::slo::SloCommand),
+    /// Send a test notification to the alert receivers, and show their responses
+    TestNotification(crate::commands::test_notification::TestNotificationArgs),
     /// Send sample telemetry from a simulated shop, with incidents to investigate
     Demo(DemoArgs),
     /// Publish, pull and manage messages in a queue-bridge

@@ -255,7 +255,8 @@ fn a_file_answers_as_the_collector_did_and_is_read_only() {
     }
     // The present is the end of the file.
     assert_eq!(ask(opened.web, "/api/v1/logs/search?since=1m")["records"].as_array().unwrap().len(), 12);
-    for path in ["/api/v1/logs/delete", "/api/v1/views", "/api/v1/write", "/api/v1/marks", "/api/v1/silences/add"] {
+    let changes = ["logs/delete", "views", "dashboards/pin", "write", "marks", "silences/add"];
+    for path in changes.map(|change| format!("/api/v1/{change}")).iter().map(String::as_str) {
         assert_eq!(post(opened.web, path, "", &json!({})), 403, "{path}");
     }
     assert_eq!(post(opened.web, "/api/v1/logs/search", "", &json!({})), 200);

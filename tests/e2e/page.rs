@@ -86,6 +86,15 @@ mod suite_browser {
     }
 
     #[test]
+    fn a_team_works_on_five_incidents_and_on_its_exceptions() {
+        let dir = tempfile::tempdir().unwrap();
+        let plan = ProcessPlan::in_dir(dir.path()).with_fast_timers();
+        let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+        run_browser(&process, "tests/incidents", &[]);
+        stopped_cleanly(process);
+    }
+
+    #[test]
     fn staging_never_colours_production() {
         check("environments");
     }
@@ -93,6 +102,11 @@ mod suite_browser {
     #[test]
     fn a_histogram_is_a_heatmap_whose_cells_lead_to_traces() {
         check("heatmap");
+    }
+
+    #[test]
+    fn charts_are_pinned_to_a_dashboard_and_become_alerts() {
+        check("dashboards");
     }
 
     #[test]

@@ -1,8 +1,10 @@
 //! Rules in a file of Prometheus, alerts at Debian's Alertmanager and at a webhook.
 
+mod charts;
 mod incidents;
 mod searches;
 mod silences;
+pub(crate) mod slos;
 mod webhooks;
 
 use serde_json::{Value, json};

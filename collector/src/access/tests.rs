@@ -40,9 +40,17 @@ fn every_operation_needs_the_scope_of_its_data() {
             _ if is_under(&["/api/v1/queues"]) => Access::Needs(Scope::Queue),
             // These delete records, or show data of all tenants.
             "/api/v1/logs/delete" | "/api/v1/spans/delete" | "/api/v1/backup" => Access::Needs(Scope::Admin),
+            "/api/v1/incidents/delete" => Access::Needs(Scope::Admin),
             _ if path == "/api/v1/metrics/delete" || path.contains("/admin/") => Access::Needs(Scope::Admin),
+            "/api/v1/alerts/test" | "/api/v1/slos/add" | "/api/v1/slos/remove" => Access::Needs(Scope::Alerts),
             _ if is_under(&["/api/v1/forward", "/api/v1/alerts/"]) => Access::Needs(Scope::Admin),
-            _ if is_under(&["/api/v1/silences/", "/api/v1/rules/saved/", "/api/v1/findings/close"]) => {
+            _ if is_under(&[
+                "/api/v1/silences/",
+                "/api/v1/rules/saved/",
+                "/api/v1/incidents/",
+                "/api/v1/exceptions/",
+            ]) =>
+            {
                 Access::Needs(Scope::Alerts)
             }
             _ => Access::Needs(Scope::Query),

@@ -1,6 +1,6 @@
 //! The list `collector.rules.chats`: chats, and webhooks whose body is a template.
 
-use alerts::{Chat, ChatBody, ChatFormat, Route};
+use alerts::{Chat, ChatBody, ChatFormat, Locale, Route};
 use model::LabelSet;
 use rules::{Alert, Notification, Template, TemplateError};
 use schemars::JsonSchema;
@@ -58,11 +58,11 @@ pub(super) type ChatError = (&'static str, String, &'static str);
 
 impl ChatConfig {
     /// The checked settings, or the errors in its address and in its body. No error shows the address.
-    pub(super) fn settings(&self) -> Result<Chat, Vec<ChatError>> {
+    pub(super) fn settings(&self, locale: Locale) -> Result<Chat, Vec<ChatError>> {
         let labels = LabelSet::new(self.label_pairs().collect());
         let repeat_interval = self.repeat_interval.0;
         let route = Route { labels, repeat_interval, send_resolved: self.send_resolved, ..Route::default() };
-        match (self.url(), self.body()) {
+        match (self.url(), self.body(locale)) {
             (Ok(url), Ok(body)) => Ok(Chat { url, body, route }),
             (url, body) => Err(url.err().into_iter().chain(body.err()).collect()),
         }
@@ -133,14 +133,14 @@ impl ChatConfig {
         }
     }
 
-    fn body(&self) -> Result<ChatBody, ChatError> {
+    fn body(&self, locale: Locale) -> Result<ChatBody, ChatError> {
         if self.chat_id.is_some() != (self.format == Some(ChatFormat::Telegram)) {
             let allowed = "with `format: telegram`, an id such as \"-1001234567890\"";
             return invalid("chat_id", "`chat_id` is required for Telegram and not allowed for other formats", allowed);
         }
         match (self.format, &self.template, self.content_type.as_deref()) {
             (Some(format), None, None) => {
-                Ok(ChatBody::Ready { format, chat_id: self.chat_id.clone().unwrap_or_default() })
+                Ok(ChatBody::Ready { format, chat_id: self.chat_id.clone().unwrap_or_default(), locale })
             }
             (Some(_), None, Some(_)) => {
                 invalid("content_type", "`format` already determines the content type", "only with `template`")

@@ -1,9 +1,10 @@
 //! The section `collector.rules`: recording and alerting rules, and where alerts are sent.
 
 use super::chats::{ChatConfig, is_webhook_address};
-use alerts::{ReceiverSettings, Route, RulesSettings, rule_files};
+use super::slos::SloConfig;
+use alerts::{Language, Locale, ReceiverSettings, Route, RulesSettings, rule_files};
 use basics::TenantName;
-use model::LabelSet;
+use model::{LabelSet, Zone};
 use rules::External;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -38,6 +39,10 @@ pub struct RulesConfig {
     pub chats: Vec<ChatConfig>,
     /// Whether to send each incident that Outrigger detects to these receivers, as the alert `Incident`.
     pub notify_incidents: bool,
+    /// The language of the texts that Outrigger writes into notifications. The annotations of rule files stay as they are.
+    pub language: Language,
+    /// The zone of the times in those texts, such as `Asia/Seoul`. With one, chat messages also say since when an alert fires.
+    pub time_zone: Option<String>,
     /// Labels added to every outgoing alert that does not already have them; `$externalLabels` in templates.
     pub external_labels: BTreeMap<String, String>,
     /// The public URL of this collector, used for links in alerts and for agents; `$externalURL` in templates.
@@ -98,6 +103,8 @@ impl Default for RulesConfig {
             webhook_route: RouteConfig::default(),
             chats: Vec::new(),
             notify_incidents: true,
+            language: Language::default(),
+            time_zone: None,
             external_labels: BTreeMap::new(),
             external_url: String::new(),
         }
@@ -109,6 +116,10 @@ impl RulesConfig {
     fn tenant(&self) -> Option<TenantName> {
         let self_tenant = TenantName::self_tenant();
         if self.tenant == self_tenant.as_str() { Some(self_tenant) } else { self.tenant.parse().ok() }
+    }
+
+    fn locale(&self) -> Locale {
+        Locale { language: self.language, zone: self.time_zone.as_deref().and_then(Zone::parse) }
     }
 
     /// Settings that are valid, but probably keep alerts from firing or from being sent. Each begins with its key.
@@ -127,20 +138,22 @@ impl RulesConfig {
     }
 
     /// The checked settings.
-    pub(crate) fn settings(&self) -> RulesSettings {
+    pub(crate) fn settings(&self, slos: &[SloConfig]) -> RulesSettings {
         let labels = self.external_labels.iter().map(|(name, value)| (name.as_str().into(), value.as_str().into()));
         let url = self.external_url.trim_end_matches('/').to_owned();
         RulesSettings {
             external: External { labels: LabelSet::new(labels.collect()), url },
             files: self.files.clone(),
+            slos: slos.iter().filter_map(|slo| slo.settings().ok()).collect(),
             notifies_incidents: self.notify_incidents,
+            locale: self.locale(),
             interval: self.interval.0,
             tenant: self.tenant().unwrap_or_else(TenantName::default_tenant),
             receivers: ReceiverSettings {
                 alertmanagers: self.alertmanagers.clone(),
                 webhooks: self.webhooks.clone(),
                 webhook_route: self.webhook_route.settings(),
-                chats: self.chats.iter().filter_map(|chat| chat.settings().ok()).collect(),
+                chats: self.chats.iter().filter_map(|chat| chat.settings(self.locale()).ok()).collect(),
             },
         }
     }
@@ -169,13 +182,17 @@ impl RulesConfig {
             check.refuse(&[&format!("{KEY}.webhooks[{index}]")], "invalid URL", allowed);
         }
         for (index, chat) in self.chats.iter().enumerate() {
-            for (name, message, allowed) in chat.settings().err().unwrap_or_default() {
+            for (name, message, allowed) in chat.settings(self.locale()).err().unwrap_or_default() {
                 check.refuse(&[&format!("{KEY}.chats[{index}].{name}")], message, allowed);
             }
         }
         if !self.external_url.is_empty() && !super::bridges::is_address(&self.external_url) {
             let allowed = "an address that begins with http:// or https://, without a user or a query, such as https://outrigger.example";
             check.refuse(&[&format!("{KEY}.external_url")], "invalid base URL for links", allowed);
+        }
+        if let Some(name) = self.time_zone.as_ref().filter(|name| Zone::parse(name).is_none()) {
+            let allowed = "a name such as Asia/Seoul, or an offset such as +09:00";
+            check.refuse(&[&format!("{KEY}.time_zone")], format!("{name:?} is not a known time zone"), allowed);
         }
         if self.tenant().is_none() {
             let message = format!("{:?} is not a valid tenant name", self.tenant);

@@ -204,6 +204,8 @@ fn query_strings(path: &str, ids: &[String; 2]) -> Vec<String> {
         _ if path.ends_with("/field-values") => &["field=service&explain=true"],
         "/api/v1/spans/compare" => &["selected=status:error&explain=true", "slowest=true"],
         "/api/v1/gate" => &["service=bank", "service=bank&since=-1h"],
+        "/api/v1/dashboards/show" => &["name=Shop"],
+        "/api/v1/dashboards/export" => &["name=Shop", "name=Shop&format=grafana"],
         "/api/v1/diff/side" => &["service=bank"],
         "/api/v1/infrastructure/details" => &["host=node-1", "service=bank"],
         "/api/v1/logs/compare" => &["selected=level:error"],
@@ -234,6 +236,9 @@ async fn every_json_response_fits_the_schema_of_its_operation() {
     };
     let view = json!({ "name": "errors", "path": "/ui/logs?q=level:error" });
     check("post", "/api/v1/views", 200, collector.ask_by_post("/api/v1/views", &view).await);
+    let pin =
+        json!({ "name": "Shop", "panel": { "title": "Up", "language": "promql", "kind": "chart", "query": "up" } });
+    check("post", "/api/v1/dashboards/pin", 200, collector.ask_by_post("/api/v1/dashboards/pin", &pin).await);
     let silence =
         json!({ "matchers": [{ "name": "job", "value": "shop" }], "for": "1h", "reason": "why", "by": "mina" });
     check("post", "/api/v1/silences/add", 200, collector.ask_by_post("/api/v1/silences/add", &silence).await);

@@ -169,7 +169,7 @@ impl Harness {
             metrics: setup.metrics.clone(),
             metrics_retention: retention,
             retention_rules: std::collections::BTreeMap::new(),
-            rules: crate::config::RulesConfig::default().settings(),
+            rules: crate::config::RulesConfig::default().settings(&[]),
             forward: Vec::new(),
         };
         let budget = MemoryBudget::new(setup.memory_bytes);

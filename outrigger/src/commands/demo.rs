@@ -83,7 +83,9 @@ pub(crate) async fn run(args: DemoArgs) -> Result<(), Failure> {
         return Ok(());
     }
     let mut signals = Signals::listen()?;
-    note("to see what the incidents cost in error budget, run `outrigger slo add checkout 99.9` and open the SLOs page");
+    note(
+        "to see what the incidents cost in error budget, run `outrigger slo add checkout 99.9` and open the SLOs page",
+    );
     note("sending live traffic; press Ctrl-C to stop");
     let mut tick = tokio::time::interval(INTERVAL);
     loop {

@@ -2,7 +2,7 @@
 //!
 //! Each finding ends with the command that shows its records.
 
-use crate::client::api::{ApiClient, decode};
+use crate::client::api::decode;
 use crate::client::connection::ConnectionArgs;
 use crate::client::queries::get;
 use crate::client::times::TimesArgs;
@@ -25,9 +25,6 @@ pub(crate) struct FindingsArgs {
     /// Maximum number of findings of each kind
     #[arg(short = 'n', long)]
     limit: Option<usize>,
-    /// Close this open incident, because its change is intended
-    #[arg(long, value_name = "ID", conflicts_with_all = ["limit", "json"])]
-    close: Option<String>,
     /// Print the result as JSON
     #[arg(long)]
     json: bool,
@@ -37,12 +34,6 @@ pub(crate) struct FindingsArgs {
 
 /// `outrigger findings`
 pub(crate) async fn run(args: FindingsArgs) -> Result<(), Failure> {
-    if let Some(id) = &args.close {
-        ApiClient::from_connection(&args.connection.resolve(), "/api/v1/findings/close")?
-            .post(&serde_json::json!({ "id": id }), "")
-            .await?;
-        return crate::terminal::print(&format!("closed incident {}\n", escaped(id)));
-    }
     let mut parameters = args.times.parameters();
     parameters.extend(args.limit.map(|limit| ("limit", limit.to_string())));
     let json = get(&args.connection.resolve(), "/api/v1/findings", &parameters, "").await?;
@@ -85,7 +76,7 @@ fn shown(response: &Findings, options: &str) -> String {
                     lines[0].insert_str(0, &format!("[{}] ", escaped(environment)));
                 }
                 let open = format!(
-                    "  open until it recovers; to close it now: outrigger findings --close {}{options}",
+                    "  open until it recovers; to close it now: outrigger incident close {}{options}",
                     quoted(&escaped(id))
                 );
                 let dismissed = incident.is_dismissed.then(|| "  closed without a recovery".to_owned());
@@ -238,10 +229,13 @@ fn failure_or_delay(fault: &Fault) -> Vec<String> {
 }
 
 fn pattern(pattern: &NewPattern, end: Time, options: &str) -> Vec<String> {
+    let news = if pattern.returned_in.is_some() { "resolved exception is back: " } else { "" };
+    let is_in_spans = pattern.returned_in.as_deref() == Some("spans");
+    let verb = if is_in_spans { "recorded" } else { "logged" };
     let mut lines = vec![
-        format!("{}: {}", escaped(&pattern.service), escaped(&uncoloured(&pattern.message))),
+        format!("{}: {news}{}", escaped(&pattern.service), escaped(&uncoloured(&pattern.message))),
         format!(
-            "  logged {} {}; previously {}",
+            "  {verb} {} {}; previously {}",
             how_often(pattern.records),
             times(pattern.since, pattern.until),
             how_often(pattern.before)
@@ -249,7 +243,7 @@ fn pattern(pattern: &NewPattern, end: Time, options: &str) -> Vec<String> {
     ];
     lines.extend(in_common(&pattern.shared));
     lines.push(command(
-        "logs",
+        if is_in_spans { "traces" } else { "logs" },
         &pattern.q,
         pattern.counted.as_ref().map_or(pattern.since, |counted| counted.start),
         pattern.until,

@@ -1,4 +1,7 @@
-//! `outrigger incident`: saves a range of time as one file, describes such a file, and shows the web UI on it.
+//! `outrigger incident`: saves a range of time as one file, describes such a file, and shows the web UI on it. The commands for
+//! tracked incidents are in [`history`].
+
+mod history;
 
 use crate::client::api::{ApiClient, encoded};
 use crate::client::connection::ConnectionArgs;
@@ -27,6 +30,8 @@ const STALL_DEADLINE: Duration = Duration::from_secs(60);
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum IncidentCommand {
+    #[command(flatten)]
+    History(Box<history::HistoryCommand>),
     /// Save the logs, traces, metrics and findings of a time range to a file, with secrets masked
     Save(Box<SaveArgs>),
     /// Serve an incident file in the web UI and the API, offline and read-only
@@ -79,6 +84,7 @@ pub(crate) struct SaveArgs {
 /// `outrigger incident`
 pub(crate) async fn run(command: IncidentCommand) -> Result<(), Failure> {
     match command {
+        IncidentCommand::History(command) => history::run(*command).await,
         IncidentCommand::Save(args) => save(*args).await,
         IncidentCommand::Open { file, port } => open(&file, port.unwrap_or(0)).await,
         IncidentCommand::Show { file, json: false } => crate::terminal::print(&described(&read_summary(&file)?, None)),

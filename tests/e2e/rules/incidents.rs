@@ -33,6 +33,18 @@ fn open_incidents(process: &OutriggerProcess) -> Vec<Value> {
         .collect()
 }
 
+/// The service and the state of each incident in the history, sorted.
+fn listed_states(process: &OutriggerProcess) -> Vec<String> {
+    let list = read(process.web, "/api/v1/incidents");
+    let describe = |incident: &Value| {
+        let silenced = if incident["silence"].is_null() { "" } else { " silenced" };
+        format!("{} {}{silenced}", incident["service"].as_str().unwrap(), incident["state"].as_str().unwrap())
+    };
+    let mut states: Vec<String> = list["incidents"].as_array().unwrap().iter().map(describe).collect();
+    states.sort();
+    states
+}
+
 #[test]
 fn an_incident_is_sent_once_unless_it_is_silenced_survives_a_kill_and_is_resolved() {
     let dir = tempfile::tempdir().unwrap();
@@ -56,10 +68,15 @@ fn an_incident_is_sent_once_unless_it_is_silenced_survives_a_kill_and_is_resolve
     let open = open_incidents(&process);
     assert!(open.len() == 2 && open.contains(&labels["incident"]), "{open:?}");
 
+    let id = labels["incident"].as_str().unwrap();
+    command(&process, &["incident", "ack", id, "--by", "mina"]);
+    command(&process, &["incident", "note", id, "rolling back", "--by", "jun"]);
+
     process.kill().unwrap();
     let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     eventually("the incidents are still open", || (open_incidents(&process) == open).then_some(()));
-    command(&process, &["findings", "--close", labels["incident"].as_str().unwrap()]);
+    assert_eq!(listed_states(&process), ["mail open silenced", "pay acknowledged"]);
+    command(&process, &["incident", "close", id, "--by", "mina"]);
     // The kill may have come before the first message was noted as sent.
     let resolved = std::iter::repeat_with(|| received.recv_timeout(DEADLINE).unwrap())
         .take(2)
@@ -68,4 +85,10 @@ fn an_incident_is_sent_once_unless_it_is_silenced_survives_a_kill_and_is_resolve
     assert_eq!(resolved["labels"], *labels);
     assert_eq!(resolved["annotations"]["summary"], "pay: 100% errors in POST / (closed without a recovery)");
     assert_eq!(open_incidents(&process).len(), 1);
+    assert_eq!(read(process.web, "/api/v1/alerting")["open_incidents"], 1);
+    assert_eq!(listed_states(&process), ["mail open silenced", "pay closed"]);
+    let shown = command(&process, &["incident", "list", id]);
+    for line in ["acknowledged by mina\n", "note by jun\n    rolling back\n", "closed by mina"] {
+        assert!(shown.contains(line), "{shown}");
+    }
 }

@@ -95,6 +95,7 @@ pub(super) const CRATES: &[Placement] = &[
     no_io("executor", Query),
     no_io("insights", Query),
     no_io("infrastructure", Query),
+    no_io("runtimes", Query),
     no_io("findings", Query),
     no_io("names", Query),
     no_io("gate", Query),
@@ -115,6 +116,7 @@ pub(super) const CRATES: &[Placement] = &[
     with_io("api-core", Web),
     with_io("grafana-apis", Web),
     with_io("alerting-api", Web),
+    with_io("dashboard-api", Web),
     with_io("incident", Web),
     with_io("mcp", Web),
     with_io("api", Web),
@@ -153,7 +155,8 @@ const ABSENCES: &[Absence] = &[
     (APIS, &["wal", "receivers"], "the APIs read stores; the write-ahead log belongs to `pipeline`"),
     (LANGUAGES, STORES, "languages know no store: both know `model::Filter`"),
 ];
-const APIS: &[&str] = &["api-types", "api-core", "grafana-apis", "alerting-api", "incident", "mcp", "api", "ui"];
+const APIS: &[&str] =
+    &["api-types", "api-core", "grafana-apis", "alerting-api", "dashboard-api", "incident", "mcp", "api", "ui"];
 const STORES: &[&str] = &["engine", "record-store", "metric-store", "live-series", "clickhouse-store"];
 const LANGUAGES: &[&str] = &["search-lang", "promql", "logql"];
 

@@ -1,18 +1,28 @@
-//! The tracked incidents of all tenants, and the alert of each. docs/formats/tracked-incidents.md describes the file.
+//! The tracked incidents of all tenants, their [`history`], and the [`alert`] of each.
+//! docs/formats/tracked-incidents.md describes the file.
+//!
+//! Start at [`Incidents`].
 
-use crate::limits::INCIDENTS_BYTES_MAX;
+mod alert;
+mod history;
+
+pub use alert::incident_labels;
+pub(crate) use alert::{AlertContext, build_alert, find_acknowledgement_text, is_acknowledged};
+pub use history::{EventKind, IncidentEvent, IncidentRecord};
+
+use crate::limits::{
+    AUTHOR_CHARS_MAX, HISTORY_BYTES_MAX, HISTORY_BYTES_PER_TENANT_MAX, INCIDENT_NOTES_MAX, INCIDENTS_BYTES_MAX,
+    NOTE_CHARS_MAX,
+};
 use basics::{ByteReader, Disk, ErrorClass, StateFormat, StateLayout, TenantName, Timestamp};
-use findings::{Finding, Notice, TrackedIncident};
-use infrastructure::ObjectKind;
-use model::{CollectorId, Environment, LabelSet};
-use rules::{Alert, AlertState};
+use findings::TrackedIncident;
+use model::CollectorId;
+use parking_lot::Mutex;
 use service::ApiError;
-use service::tenant_file::{Entry, TenantFile};
+use service::tenant_file::{Entry, TenantFile, one_line};
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
-
-/// The `alertname` of every incident.
-const ALERT_NAME: &str = "Incident";
 
 /// An incident, with the collector that sends its notifications.
 #[derive(Debug, Clone, PartialEq)]
@@ -56,172 +66,227 @@ impl Entry for StoredIncident {
     }
 }
 
-/// The incidents of all tenants that are open, or were lately.
-pub struct Incidents(pub(crate) Arc<TenantFile<StoredIncident>>);
+/// Who changes something, and when.
+#[derive(Debug, Clone)]
+pub struct Author {
+    /// May be empty where callers have no credentials.
+    pub name: String,
+    /// The time of the change.
+    pub now: Timestamp,
+}
+
+impl Author {
+    /// Takes the name of the caller's credential, or else the one that the caller gives. Fails if that is not one short line.
+    pub fn new(credential: Option<&str>, given: Option<&str>, now: Timestamp) -> Result<Author, ApiError> {
+        let name = match (credential, given.filter(|name| !name.trim().is_empty())) {
+            (Some(name), _) => name.chars().take(AUTHOR_CHARS_MAX).collect(),
+            (None, Some(name)) => one_line("by", name, AUTHOR_CHARS_MAX)?,
+            (None, None) => String::new(),
+        };
+        Ok(Author { name, now })
+    }
+
+    fn event(&self, kind: EventKind, text: &str) -> IncidentEvent {
+        IncidentEvent { kind, time: self.now, by: self.name.clone(), text: text.to_owned() }
+    }
+}
+
+/// The incidents of all tenants. Every change is durable when it returns, and blocks for the disk, the bucket or ClickHouse.
+pub struct Incidents {
+    /// Those that are open, or were lately.
+    pub(crate) tracked: Arc<TenantFile<StoredIncident>>,
+    pub(crate) history: Arc<TenantFile<IncidentRecord>>,
+    /// The newest state of the tenants whose incidents cannot be saved. It is what receivers are told, so it is shown too.
+    unsaved: Mutex<BTreeMap<TenantName, Arc<Vec<StoredIncident>>>>,
+}
 
 impl Incidents {
     pub(crate) fn open(disk: Arc<dyn Disk>, dir: &Path) -> Incidents {
-        Incidents(Arc::new(TenantFile::open(disk, dir)))
+        let tracked = Arc::new(TenantFile::open(disk.clone(), dir));
+        Incidents { tracked, history: Arc::new(TenantFile::open(disk, dir)), unsaved: Mutex::default() }
     }
 
-    /// Those of a tenant; none if the file is damaged, which was logged.
+    /// The tracked incidents of a tenant. If their file is damaged, which was logged, only those since the start.
     pub fn for_tenant(&self, tenant: &TenantName) -> Vec<TrackedIncident> {
-        self.0.for_tenant(tenant).unwrap_or_default().iter().map(|stored| stored.incident.clone()).collect()
+        self.stored(tenant).iter().map(|stored| stored.incident.clone()).collect()
     }
 
-    /// Closes an open incident for good, durably. Blocks for the disk, the bucket or ClickHouse.
-    pub fn dismiss(&self, tenant: &TenantName, id: &str, now: Timestamp) -> Result<(), ApiError> {
-        self.0.change(tenant, |all| {
+    /// The newest state of a tenant's tracked incidents, whether it could be saved or not.
+    pub(crate) fn stored(&self, tenant: &TenantName) -> Arc<Vec<StoredIncident>> {
+        let unsaved = self.unsaved.lock().get(tenant).cloned();
+        unsaved.unwrap_or_else(|| self.tracked.for_tenant(tenant).unwrap_or_default())
+    }
+
+    pub(crate) fn is_unsaved(&self, tenant: &TenantName) -> bool {
+        self.unsaved.lock().contains_key(tenant)
+    }
+
+    /// Keeps a state that could not be saved, or with `None` forgets it.
+    pub(crate) fn set_unsaved(&self, tenant: &TenantName, state: Option<Vec<StoredIncident>>) {
+        let mut unsaved = self.unsaved.lock();
+        match state {
+            Some(state) => unsaved.insert(tenant.clone(), Arc::new(state)),
+            None => unsaved.remove(tenant),
+        };
+    }
+
+    /// Forgets all unsaved states, because another collector tracks the incidents.
+    pub(crate) fn forget_unsaved(&self) {
+        self.unsaved.lock().clear();
+    }
+
+    /// All incidents of a tenant with their timelines. If the history is damaged, only the tracked ones.
+    pub fn records(&self, tenant: &TenantName, now: Timestamp) -> Vec<IncidentRecord> {
+        let mut records = Arc::unwrap_or_clone(self.history.for_tenant(tenant).unwrap_or_default());
+        history::follow(&mut records, &self.for_tenant(tenant), now);
+        records
+    }
+
+    /// Why incidents or their timelines are missing.
+    pub fn damage(&self) -> Vec<ApiError> {
+        self.tracked.all().err().into_iter().chain(self.history.all().err()).collect()
+    }
+
+    /// Closes an open incident for good.
+    pub fn dismiss(&self, tenant: &TenantName, id: &str, author: &Author) -> Result<(), ApiError> {
+        self.tracked.change(tenant, |all| {
             let open = all.iter_mut().find(|stored| stored.incident.id == id && stored.incident.closed.is_none());
-            let message =
-                "no open incident has this id; `outrigger findings` shows the ids of those that can be closed";
-            open.map(|stored| stored.incident.dismiss(now)).ok_or_else(|| ApiError::new(ErrorClass::NotFound, message))
+            open.map(|stored| stored.incident.dismiss(author.now)).ok_or_else(not_open)
+        })?;
+        let signed = self.change_record(tenant, id, author.now, |record| {
+            if let Some(event) = record.events.iter_mut().rfind(|event| event.kind == EventKind::Closed) {
+                event.by.clone_from(&author.name);
+            }
+            Ok(())
+        });
+        if let Err(error) = signed {
+            tracing::warn!(%tenant, ?error, "an incident was closed, but its timeline lacks the author");
+        }
+        Ok(())
+    }
+
+    /// Notes that a person has taken an open incident on. That ends the reminders of it, until it gets worse.
+    pub fn acknowledge(&self, tenant: &TenantName, id: &str, author: &Author) -> Result<(), ApiError> {
+        self.change_record(tenant, id, author.now, |record| {
+            if record.incident.closed.is_some() {
+                return Err(not_open());
+            }
+            if record.acknowledgement().is_none_or(|event| event.by != author.name) {
+                record.push(author.event(EventKind::Acknowledged, ""));
+            }
+            Ok(())
+        })
+    }
+
+    /// Withdraws the acknowledgement of an open incident, if it has one.
+    pub fn unacknowledge(&self, tenant: &TenantName, id: &str, author: &Author) -> Result<(), ApiError> {
+        self.change_record(tenant, id, author.now, |record| {
+            if record.incident.closed.is_some() {
+                return Err(not_open());
+            }
+            if record.acknowledgement().is_some() {
+                record.push(author.event(EventKind::Unacknowledged, ""));
+            }
+            Ok(())
+        })
+    }
+
+    /// Adds a note to an incident, open or not. It may have several lines.
+    pub fn add_note(&self, tenant: &TenantName, id: &str, text: &str, author: &Author) -> Result<(), ApiError> {
+        let text = text.trim().replace("\r\n", "\n");
+        let has_control = text.contains(|letter: char| letter.is_control() && !matches!(letter, '\n' | '\t'));
+        if text.is_empty() || text.chars().count() > NOTE_CHARS_MAX || has_control {
+            let message = format!("a note must have 1 to {NOTE_CHARS_MAX} characters and no control characters");
+            return Err(ApiError::parameter("text", message));
+        }
+        self.change_record(tenant, id, author.now, |record| {
+            if record.events.iter().filter(|event| event.kind == EventKind::Note).count() >= INCIDENT_NOTES_MAX {
+                let message = format!("an incident can have at most {INCIDENT_NOTES_MAX} notes");
+                return Err(ApiError::new(ErrorClass::TooLarge, message));
+            }
+            record.push(author.event(EventKind::Note, &text));
+            Ok(())
+        })
+    }
+
+    /// Deletes an ended incident with its texts and its notes. If its trouble goes on, it is found anew.
+    pub fn delete(&self, tenant: &TenantName, id: &str, now: Timestamp) -> Result<(), ApiError> {
+        let is_ended = |record: &IncidentRecord| record.incident.id == id && record.incident.closed.is_some();
+        if !self.records(tenant, now).iter().any(is_ended) {
+            return Err(ApiError::new(ErrorClass::NotFound, "no ended incident has this id; close an open one first"));
+        }
+        // The history would take a tracked incident up again, so that goes first.
+        self.tracked.change(tenant, |all| {
+            all.retain(|stored| stored.incident.id != id || stored.incident.closed.is_none());
+            Ok(())
+        })?;
+        self.history.change(tenant, |records| {
+            records.retain(|record| record.incident.id != id);
+            Ok(())
+        })
+    }
+
+    /// Writes to the history what has happened to the tracked incidents, and expires old ones. Only the watcher calls this.
+    pub(crate) fn update_history(&self, tenant: &TenantName, now: Timestamp) -> Result<(), ApiError> {
+        let tracked = self.for_tenant(tenant);
+        // While the file is damaged, the incidents from before the start may well go on.
+        let is_complete = self.tracked.all().is_ok();
+        let tidy = |records: &mut [IncidentRecord]| {
+            if is_complete {
+                history::close_abandoned(records, &tracked, now);
+            }
+            Ok(())
+        };
+        let saved = self.history.for_tenant(tenant)?;
+        let mut wanted = saved.to_vec();
+        tidy(&mut wanted)?;
+        history::expire(&mut wanted, &tracked, self.history_bytes_max(), now);
+        if history::is_current(&saved, &tracked) && wanted == *saved {
+            return Ok(());
+        }
+        self.change_history(tenant, now, tidy)
+    }
+
+    /// The size of one tenant's history. All tenants together leave room for the next one, and for their tracked incidents.
+    fn history_bytes_max(&self) -> usize {
+        let tenant_count = self.history.all().map_or(0, |all| all.len() as u64);
+        let share = usize::try_from(HISTORY_BYTES_MAX / 4 * 3 / (tenant_count + 1)).unwrap_or(usize::MAX);
+        share.min(HISTORY_BYTES_PER_TENANT_MAX)
+    }
+
+    fn change_record(
+        &self,
+        tenant: &TenantName,
+        id: &str,
+        now: Timestamp,
+        alter: impl Fn(&mut IncidentRecord) -> Result<(), ApiError>,
+    ) -> Result<(), ApiError> {
+        self.change_history(tenant, now, |records| {
+            let message = "no incident has this id; `outrigger incident list` shows the ids";
+            let record = records.iter_mut().find(|record| record.incident.id == id);
+            alter(record.ok_or_else(|| ApiError::new(ErrorClass::NotFound, message))?)
+        })
+    }
+
+    fn change_history(
+        &self,
+        tenant: &TenantName,
+        now: Timestamp,
+        alter: impl Fn(&mut [IncidentRecord]) -> Result<(), ApiError>,
+    ) -> Result<(), ApiError> {
+        self.history.change(tenant, |records| {
+            let tracked = self.for_tenant(tenant);
+            history::follow(records, &tracked, now);
+            alter(records)?;
+            history::expire(records, &tracked, self.history_bytes_max(), now);
+            Ok(())
         })
     }
 }
 
-/// The labels of an incident's alerts: one for each time that it was sent.
-///
-/// Receivers notify only of an alert with new labels. The earlier alerts keep firing, since their end would read as a recovery.
-pub(crate) fn incident_labels(incident: &TrackedIncident) -> Vec<LabelSet> {
-    incident.notices().enumerate().map(|(number, notice)| notice_labels(incident, &notice, number)).collect()
+fn not_open() -> ApiError {
+    ApiError::new(ErrorClass::NotFound, "no open incident has this id; `outrigger incident list` shows the open ones")
 }
 
-fn notice_labels(incident: &TrackedIncident, notice: &Notice, number: usize) -> LabelSet {
-    let escalation = if number == 0 { String::new() } else { number.to_string() };
-    let labels = [
-        ("alertname", ALERT_NAME),
-        ("environment", incident.environment.as_ref().map_or("", |environment| &environment.0)),
-        ("escalation", &escalation),
-        ("incident", &incident.id),
-        ("service", &notice.service),
-        ("severity", notice.severity.name()),
-    ];
-    LabelSet::new(
-        labels
-            .into_iter()
-            .filter(|(_, value)| !value.is_empty())
-            .map(|(name, value)| (name.into(), value.into()))
-            .collect(),
-    )
-}
-
-/// The alert of an incident as it is sent at `now`. `base_url` is that of the web UI.
-pub(crate) fn build_alert(incident: &TrackedIncident, labels: LabelSet, base_url: &str, now: Timestamp) -> Alert {
-    let mut alert = Alert::raised(labels, incident.opened.as_millis(), now.as_millis());
-    if let Some(closed) = incident.closed {
-        alert.state = AlertState::Resolved { at_ms: closed.as_millis() };
-    }
-    // Log patterns that differ only in their requests have one headline.
-    let mut headlines = std::collections::HashSet::new();
-    let distinct = incident.findings.iter().filter(|finding| headlines.insert(finding.headline()));
-    let mut lines: Vec<String> = Vec::new();
-    for finding in distinct {
-        let since = if lines.is_empty() { start_of_cause(finding, incident) } else { finding.since() };
-        lines.extend(describe(finding, since));
-    }
-    let cause = incident.findings.first().and_then(Finding::fault);
-    let release = cause.and_then(|fault| fault.release.as_ref());
-    lines.extend(release.map(|release| format!("version {} was deployed shortly before", release.version)));
-    if let Some(fault) = cause.filter(|fault| !fault.passed_on_by.is_empty()) {
-        let verb = if incident.closed.is_some() { "affected" } else { "affects" };
-        lines.push(format!("also {verb} {}", fault.passed_on_by.join(", ")));
-    }
-    let remark = match (incident.is_dismissed, incident.closed) {
-        (true, _) => " (closed without a recovery)",
-        (false, Some(_)) => " (ended)",
-        (false, None) => "",
-    };
-    let named = incident.environment.as_ref().filter(|environment| *environment.0 != *Environment::NONE);
-    let location = named.map_or_else(String::new, |environment| format!("[{}] ", environment.0));
-    alert.annotations.push(("description".to_owned(), lines.join("\n")));
-    alert.annotations.extend(
-        incident
-            .findings
-            .first()
-            .map(|first| ("summary".to_owned(), format!("{location}{}{remark}", first.headline()))),
-    );
-    let linked = incident.findings.iter().find(|finding| has_traces(finding)).or(incident.findings.first());
-    alert.link = match linked {
-        Some(finding) if !base_url.is_empty() => {
-            Some(format!("{base_url}{}", finding_path(finding, incident.environment.as_ref())))
-        }
-        _ => None,
-    };
-    alert
-}
-
-/// When the cause of an incident began. One that shows only in metrics may be seen later than the spans that it has harmed.
-fn start_of_cause(cause: &Finding, incident: &TrackedIncident) -> Timestamp {
-    if has_traces(cause) {
-        return cause.since();
-    }
-    let harm = incident.findings.iter().filter(|finding| has_traces(finding));
-    harm.map(Finding::since).fold(cause.since(), Timestamp::min)
-}
-
-/// The lines of a finding in a description: its headline with its times, and its remarks.
-fn describe(finding: &Finding, since: Timestamp) -> Vec<String> {
-    let since = whole_second(since);
-    let mut line = match finding.until() {
-        Some(until) => format!("{}, from {since} to {}", finding.headline(), whole_second(until)),
-        None => format!("{}, since {since}", finding.headline()),
-    };
-    let Some(fault) = finding.fault() else { return vec![line] };
-    if let Some(worsened) = fault.worsened {
-        line += &format!("; it got worse, and is counted from {}", whole_second(worsened));
-    }
-    [line].into_iter().chain(fault.remarks()).collect()
-}
-
-fn whole_second(time: Timestamp) -> Timestamp {
-    Timestamp(time.0 / 1_000_000_000 * 1_000_000_000)
-}
-
-/// Whether the finding is a fault that traces can illustrate.
-///
-/// The page of failures or delays has the impact and the traces, and lists the cause.
-fn has_traces(finding: &Finding) -> bool {
-    finding.fault().is_some_and(|fault| fault.kind.has_bad_spans())
-}
-
-/// The page of a finding. Its range has a start and no end, so the link shows how the incident went on.
-fn finding_path(finding: &Finding, environment: Option<&Environment>) -> String {
-    let start = finding.since().saturating_sub(std::time::Duration::from_secs(15 * 60));
-    let start = whole_second(start);
-    let location =
-        environment.map_or_else(String::new, |environment| format!("&env={}", percent_encode(&environment.0)));
-    if let Some(object) = finding.infrastructure().map(|facts| &facts.object) {
-        let name = percent_encode(&object.name);
-        let cluster = if object.cluster.is_empty() {
-            String::new()
-        } else {
-            format!("&cluster={}", percent_encode(&object.cluster))
-        };
-        let namespace = percent_encode(&object.namespace);
-        match object.kind {
-            ObjectKind::Host => return format!("/ui/infrastructure/host/{name}?start={start}{cluster}{location}"),
-            ObjectKind::Volume => {}
-            kind => {
-                let kind = kind.name();
-                return format!(
-                    "/ui/infrastructure/workload/{name}?namespace={namespace}&kind={kind}&start={start}{cluster}{location}"
-                );
-            }
-        }
-    }
-    match finding {
-        Finding::Fault(fault) => format!(
-            "/ui/incident/{}?id={}&at={}&start={start}{location}",
-            percent_encode(&fault.service),
-            percent_encode(&fault.id),
-            fault.since
-        ),
-        Finding::Pattern(pattern) => format!("/ui/logs?q={}&start={start}{location}", percent_encode(&pattern.query)),
-    }
-}
-
-/// Escapes a query parameter, with `%20` for a space.
-fn percent_encode(text: &str) -> String {
-    rules::url_query(text).unwrap_or_default().replace('+', "%20")
-}
+#[cfg(test)]
+pub(crate) mod tests;

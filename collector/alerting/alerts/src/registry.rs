@@ -3,14 +3,17 @@
 //! Always true: an alert that is sent has the label [`TENANT_LABEL`] with the name of its tenant, or lacks it if that is
 //! `default`. No rule and no data can change that.
 
-use crate::incidents::{self, Incidents, StoredIncident};
+use crate::incidents::{self, IncidentRecord, Incidents, StoredIncident};
+use crate::locale::Language;
 use crate::saved_rules::{SAVED_RULES_FILE, SavedRules};
 use crate::silences::{Silence, Silences};
+use crate::slos::{CONFIGURED_SLOS_FILE, SAVED_SLOS_FILE, SavedSlo, Slos};
 use crate::tenant_label::{TENANT_LABEL, tenant_label};
+use crate::triage::{ExceptionTriage, StoredTriage};
 use basics::{Clock, Disk, TenantName};
 use model::{CollectorId, LabelSet};
 use parking_lot::Mutex;
-use rules::GroupView;
+use rules::{GroupView, Slo};
 use service::tenant_file;
 use service::tenant_file::{Entry, ReadError, TenantEntries};
 use std::collections::BTreeMap;
@@ -58,8 +61,14 @@ pub struct RuleRegistry {
     pub silences: Arc<Silences>,
     /// The rules that tenants have saved.
     pub saved: SavedRules,
+    /// The SLOs of the configuration, and those that tenants have saved.
+    pub slos: Slos,
+    /// The language of notifications, once the runners exist.
+    pub(crate) language: OnceLock<Language>,
     /// The incidents that are tracked.
     pub incidents: Incidents,
+    /// The exceptions that people have resolved or ignored.
+    pub exceptions: ExceptionTriage,
     /// What searches for findings have read. The watcher and the API share it.
     pub findings_cache: Arc<findings::FindingsCache>,
     /// The address of the web UI once it is bound. Links to incidents use it unless there is an external URL.
@@ -91,7 +100,10 @@ impl RuleRegistry {
             do_files_differ,
             silences,
             saved,
+            slos: Slos::open(disk.clone(), dir),
+            language: OnceLock::new(),
             incidents,
+            exceptions: ExceptionTriage::open(disk.clone(), dir),
             findings_cache: Arc::new(findings::FindingsCache::new(findings_memory)),
             own_url,
             awaits_own_metrics: AtomicBool::new(false),
@@ -100,7 +112,14 @@ impl RuleRegistry {
 
     /// The silences, the saved rules and the incidents, for sharing them with other collectors.
     pub fn entries(&self) -> Vec<Arc<dyn TenantEntries>> {
-        vec![self.silences.file.clone(), self.saved.0.clone(), self.incidents.0.clone()]
+        vec![
+            self.silences.file.clone(),
+            self.saved.0.clone(),
+            self.slos.file.clone(),
+            self.incidents.tracked.clone(),
+            self.incidents.history.clone(),
+            self.exceptions.0.clone(),
+        ]
     }
 
     /// Says which collector evaluates a kind of rules. One that evaluates neither copies no silences to Alertmanagers.
@@ -112,7 +131,8 @@ impl RuleRegistry {
 
     /// Returns the collector that evaluates a group.
     pub fn evaluated_by(&self, group: &GroupView) -> EvaluatedBy {
-        let source = if group.file == SAVED_RULES_FILE { RuleSource::Saved } else { RuleSource::Files };
+        let is_saved = group.file == SAVED_RULES_FILE || group.file == SAVED_SLOS_FILE;
+        let source = if is_saved { RuleSource::Saved } else { RuleSource::Files };
         self.evaluated_by.lock()[source as usize]
     }
 
@@ -136,7 +156,10 @@ impl RuleRegistry {
         vec![
             open_on_disk::<Silence>(disk, dir),
             open_on_disk::<crate::saved_rules::SavedRule>(disk, dir),
+            open_on_disk::<SavedSlo>(disk, dir),
             open_on_disk::<StoredIncident>(disk, dir),
+            open_on_disk::<IncidentRecord>(disk, dir),
+            open_on_disk::<StoredTriage>(disk, dir),
         ]
     }
 
@@ -176,6 +199,25 @@ impl RuleRegistry {
     /// All groups that a tenant may see.
     pub fn groups(&self, tenant: &TenantName) -> Groups {
         [self.file_groups(tenant), self.saved_groups(tenant)].concat()
+    }
+
+    /// The language of notifications.
+    pub fn language(&self) -> Language {
+        self.language.get().copied().unwrap_or_default()
+    }
+
+    /// Writes the rules of SLOs as they are evaluated.
+    pub fn slo_rules<'a>(&self, slos: impl IntoIterator<Item = &'a Slo>) -> String {
+        Slo::rule_file(slos, self.language().into())
+    }
+
+    /// The groups that were generated for an SLO.
+    pub fn slo_groups(&self, tenant: &TenantName, slo: &Slo) -> Groups {
+        let mut groups = self.groups(tenant);
+        groups.retain(|group| {
+            [CONFIGURED_SLOS_FILE, SAVED_SLOS_FILE].contains(&&*group.file) && slo.has_group(&group.name)
+        });
+        groups
     }
 
     /// The labels with which a tenant's alert is sent, and by which it is silenced.

@@ -12,10 +12,12 @@ mod published;
 mod saved;
 mod watcher;
 
+use crate::locale::Locale;
 use crate::notifier::{AlertBatch, AlertReceivers, NotificationLog, Notifier, ReceiverSettings};
 use crate::registry::RuleRegistry;
 use crate::rule_files;
 use crate::search::StoredRecords;
+use crate::slos::CONFIGURED_SLOS_FILE;
 use basics::{Clock, Disk, MemoryBudget, StateFile, TenantId, TenantName, error_chain};
 use executor::QueryGuard;
 use leadership::HandOver;
@@ -25,7 +27,7 @@ use pipeline::{Ingest, TenantDirectory};
 use promql::{Engine, PromqlError, Query, QueryOutput, Settings};
 use published::{FileText, PublishedState};
 use record_store::RecordStore;
-use rules::{ALERT_STATE_FORMAT, External, Querier, RESEND_INTERVAL, Records, RuleFile, RuleSet};
+use rules::{ALERT_STATE_FORMAT, External, Querier, RESEND_INTERVAL, Records, RuleFile, RuleSet, Slo};
 use service::{StopFlag, timers};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -47,6 +49,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const FILES_INTERVAL: Duration = Duration::from_secs(5);
 /// Longest query of a rule or of a template.
 const RULE_TIMEOUT: Duration = Duration::from_secs(30);
+/// Longest PromQL query of a rule that a tenant has saved. Other tenants wait for it.
+const SAVED_RULE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Longest search of a rule. All rules wait for it, and one that is slow is evaluated less often.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(10);
 /// Rule files share this part of the memory budget, which queries cannot take. Saved rules have half as much.
@@ -63,6 +67,8 @@ type FileVersion = (PathBuf, Option<(SystemTime, u64)>);
 pub struct RulesSettings {
     /// The rule files, or patterns that match them.
     pub files: Vec<PathBuf>,
+    /// The SLOs of the configuration. Their rules are evaluated like one more file.
+    pub slos: Vec<Slo>,
     /// The interval of groups that set none.
     pub interval: Duration,
     /// The tenant whose data the rule files cover.
@@ -73,6 +79,8 @@ pub struct RulesSettings {
     pub external: External,
     /// Whether incidents are sent to the receivers.
     pub notifies_incidents: bool,
+    /// How the texts that Outrigger itself writes into alerts are written.
+    pub locale: Locale,
 }
 
 /// The bodies of the threads, and the task that sends alerts.
@@ -100,7 +108,9 @@ struct Evaluator {
     clock: Arc<dyn Clock>,
     memory: MemoryBudget,
     search_timeout: Duration,
+    promql_timeout: Duration,
     external: External,
+    locale: Locale,
     book: Arc<RuleRegistry>,
     batch: mpsc::Sender<AlertBatch>,
 }
@@ -162,6 +172,18 @@ pub struct RulesResources {
     pub budget: MemoryBudget,
 }
 
+impl RulesSettings {
+    fn has_rules(&self) -> bool {
+        !self.files.is_empty() || !self.slos.is_empty()
+    }
+
+    /// The rules of the SLOs, if there are any.
+    fn slo_file(&self) -> Option<FileText> {
+        (!self.slos.is_empty())
+            .then(|| (CONFIGURED_SLOS_FILE.to_owned(), Ok(Slo::rule_file(&self.slos, self.locale.language.into()))))
+    }
+}
+
 impl AlertFile {
     /// `None` if the file cannot be read, which is logged.
     fn restore<T>(&mut self, decode: fn(&[u8]) -> Option<T>) -> Option<T> {
@@ -189,10 +211,13 @@ impl AlertFile {
 impl RulesRunner {
     /// Returns itself with the other runners.
     pub fn with_others(settings: RulesSettings, resources: RulesResources, book: Arc<RuleRegistry>) -> Runners {
+        book.language.get_or_init(|| settings.locale.language);
+        book.slos.configure(&settings.tenant, &settings.slos);
         let (batch, receiver) = mpsc::channel(BATCHES_MAX);
         let RulesSettings { receivers, external, .. } = &settings;
         let log = NotificationLog::new(resources.disk.clone(), &resources.data_dir);
         let sender = Notifier::new(receivers, log, receiver, book.silences.clone());
+        sender.receivers().set_external_url(&external.url);
         if !receivers.chats.is_empty() && external.url.is_empty() {
             tracing::warn!("chat notifications will have no links; set collector.rules.external_url");
         }
@@ -214,13 +239,15 @@ impl RulesRunner {
             clock,
             memory: budget.share(memory_bytes),
             search_timeout: SEARCH_TIMEOUT,
+            promql_timeout: RULE_TIMEOUT,
             external: external.clone(),
+            locale: settings.locale,
             book,
             batch,
         };
         let memory = budget.share(memory_bytes / 2);
         let search_timeout = saved::SEARCH_TIMEOUT;
-        let of_saved = Evaluator { memory, search_timeout, ..evaluator.clone() };
+        let of_saved = Evaluator { memory, search_timeout, promql_timeout: SAVED_RULE_TIMEOUT, ..evaluator.clone() };
         let saved = SavedRulesRunner::new(of_saved, file(saved::STATE_FILE, saved::STATE_FORMAT), settings.interval);
         let watcher = IncidentWatcher::new(
             Evaluator { memory: budget.share(memory_bytes), ..evaluator.clone() },
@@ -249,8 +276,7 @@ impl RulesRunner {
         while !stop.wait(POLL_INTERVAL) {
             let now = self.evaluator.clock.monotonic();
             let is_ready = self.evaluator.is_ready();
-            let has_work =
-                !self.settings.files.is_empty() || (self.rules.has_state() && !self.leadership.is_following());
+            let has_work = self.settings.has_rules() || (self.rules.has_state() && !self.leadership.is_following());
             if let Some(hand_over) = self.leadership.poll(is_ready.then_some(has_work)) {
                 self.follow(&hand_over);
             }
@@ -301,8 +327,7 @@ impl RulesRunner {
     /// Warns when the files in effect are not the own ones. A change does not reach all collectors at once, so they must differ
     /// twice. A collector without files never evaluates any.
     fn compare_files(&mut self, now: Duration) {
-        let do_differ =
-            self.leadership.is_held_by_another() && !self.settings.files.is_empty() && self.do_files_differ();
+        let do_differ = self.leadership.is_held_by_another() && self.settings.has_rules() && self.do_files_differ();
         self.evaluator.book.set_files_differ(do_differ && self.comparison.1);
         self.comparison = (now + timers::scaled(FILES_INTERVAL), do_differ);
     }
@@ -310,7 +335,8 @@ impl RulesRunner {
     /// Whether this collector's rule files differ from the rules in effect.
     fn do_files_differ(&self) -> bool {
         let (paths, _) = rule_files::expand(&self.settings.files);
-        let on_disk: BTreeSet<_> = paths.iter().map(|path| rule_files::read(path).ok()).collect();
+        let mut on_disk: BTreeSet<_> = paths.iter().map(|path| rule_files::read(path).ok()).collect();
+        on_disk.extend(self.settings.slo_file().map(|(_, text)| text.ok()));
         let in_effect: BTreeSet<_> = self.texts.0.iter().map(|(_, text)| text.clone().ok()).collect();
         on_disk != in_effect
     }
@@ -338,8 +364,9 @@ impl RulesRunner {
         for folder in unlisted {
             tracing::error!(folder = %folder.display(), "cannot list a rule directory; its rules stay in effect");
         }
-        let texts: Vec<FileText> =
+        let mut texts: Vec<FileText> =
             paths.iter().map(|path| (path.display().to_string(), rule_files::read(path))).collect();
+        texts.extend(self.settings.slo_file());
         let files = parse_all(&texts, self.settings.interval);
         if self.leadership.is_shared() {
             self.texts = (texts, files.clone());
@@ -353,7 +380,7 @@ impl RulesRunner {
                 tracing::error!(at, problem = message, "a rule file has an error; the other rules are in effect");
             }
         }
-        if !self.settings.files.is_empty() {
+        if self.settings.has_rules() {
             let rules: usize = files.iter().map(RuleFile::rule_count).sum();
             tracing::info!(rules, files = files.len(), "rules loaded");
         }
@@ -369,7 +396,7 @@ impl RulesRunner {
 
     /// Rules also run for a tenant that has sent nothing: `absent` must fire, and saved alerts must end.
     fn register_tenant(&self) {
-        let is_needed = !self.settings.files.is_empty() || self.rules.has_state();
+        let is_needed = self.settings.has_rules() || self.rules.has_state();
         if is_needed && let Err(error) = self.evaluator.tenants.ensure(&self.settings.tenant) {
             tracing::error!(
                 error = error_chain(&error),
@@ -453,7 +480,9 @@ impl Evaluator {
             environment: None,
             guard: &|| guard(self.search_timeout),
         };
-        let querier = StoreQuerier { history, tenant, clock, guard: &guard, records, receivers: &self.receivers };
+        let timeout = self.promql_timeout;
+        let receivers = &self.receivers;
+        let querier = StoreQuerier { history, tenant, clock, guard: &guard, timeout, records, receivers };
         let begun = clock.monotonic();
         let evaluated = rules.evaluate(index, clock.now().as_millis(), &querier, &mut |work| {
             fleet.still(|| history.write(tenant, |sink| work(sink)));
@@ -504,6 +533,7 @@ struct StoreQuerier<'a> {
     clock: &'a Arc<dyn Clock>,
     /// Makes a guard that ends after a time, or when the collector stops.
     guard: &'a dyn Fn(Duration) -> QueryGuard,
+    timeout: Duration,
     records: StoredRecords<'a>,
     receivers: &'a AlertReceivers,
 }
@@ -541,7 +571,7 @@ impl StoreQuerier<'_> {
         query: &Query,
         time_ms: i64,
     ) -> Result<QueryOutput, PromqlError> {
-        let limits = (self.guard)(RULE_TIMEOUT).for_series();
+        let limits = (self.guard)(self.timeout).for_series();
         let settings = Settings::default();
         let source = metric_store::ClassicView::new(stored);
         Engine { source: &source, watch: &limits, workers: &limits, settings: &settings }.instant(query, time_ms)

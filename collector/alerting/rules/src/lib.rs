@@ -50,7 +50,8 @@ pub use search::{
     Arrivals, Curves, GroupTexts, LogSeries, Records, Search, SearchRequest, Sequences, Table, TableCell,
 };
 pub use slo::{
-    Counts, ErrorBudget, FAST_BURN_ALERT, Indicator, RequestHistory, SLO_PERIOD, SLOW_BURN_ALERT, Slo, SloConfig, SloError, SummaryLanguage,
+    Counts, ErrorBudget, FAST_BURN_ALERT, Indicator, RequestHistory, SLO_PERIOD, SLOW_BURN_ALERT, Slo, SloConfig,
+    SloError, SummaryLanguage,
 };
 pub use template::{External, Notification, Template, TemplateError, strip_markup};
 pub use unit_test::{TestFile, TestReport};

@@ -3,12 +3,15 @@
 use crate::fault::{DetailKind, Fault, FaultKind, are_similar};
 use crate::shared::SharedValue;
 use basics::Timestamp;
-use infrastructure::{Facts, ProblemKind};
+use infrastructure::{Facts, ObjectKind, ProblemKind};
 use model::{Record, TimeRange};
 use std::time::Duration;
 
 /// CPU and memory are a finding from this share, if they have grown by this factor.
 pub(crate) const FULL_SHARE: f64 = 0.9;
+
+/// Begins the id of the finding of a resolved exception that has returned. The id of its group follows.
+pub(crate) const RETURNED_ID_PREFIX: &str = "returned:";
 
 /// A failure is critical when it affects at least this share of the spans. Below that it is a warning.
 const CRITICAL_SHARE: f64 = 0.05;
@@ -78,12 +81,27 @@ pub enum PatternSource {
     Access,
     /// A request for which a gateway got no response.
     Upstream,
+    /// An exception that was resolved, and is logged again.
+    ReturnedInLogs,
+    /// The same for one that only spans report. The query of the pattern is then one for spans.
+    ReturnedInSpans,
 }
 
 impl PatternSource {
     /// All of them. Their indexes here are stored, so new ones are appended.
-    pub const ALL: [PatternSource; 4] =
-        [PatternSource::Message, PatternSource::Exception, PatternSource::Access, PatternSource::Upstream];
+    pub const ALL: [PatternSource; 6] = {
+        use PatternSource::*;
+        [Message, Exception, Access, Upstream, ReturnedInLogs, ReturnedInSpans]
+    };
+
+    /// Whether it is an exception that was resolved, and has occurred again.
+    pub fn is_returned(self) -> bool {
+        matches!(self, PatternSource::ReturnedInLogs | PatternSource::ReturnedInSpans)
+    }
+
+    pub(crate) fn is_exception(self) -> bool {
+        self == PatternSource::Exception || self.is_returned()
+    }
 }
 
 /// How urgent a finding is.
@@ -132,6 +150,25 @@ impl Finding {
     /// Where it is, if it is a fault of a host or of Kubernetes.
     pub fn infrastructure(&self) -> Option<&Facts> {
         self.fault()?.infrastructure.as_ref()
+    }
+
+    /// The id of its group, if it reports that a resolved exception has returned.
+    pub fn returned_group(&self) -> Option<u64> {
+        let digits = self.id().strip_prefix(RETURNED_ID_PREFIX)?.split(':').next()?;
+        u64::from_str_radix(digits, 16).ok()
+    }
+
+    /// Whether it is a fault that traces can illustrate.
+    pub fn has_traces(&self) -> bool {
+        self.fault().is_some_and(|fault| fault.kind.has_bad_spans())
+    }
+
+    /// Its service, and those that it is passed on to. The finding of a host is named after that host, which is no service.
+    pub(crate) fn harmed_services(&self) -> impl Iterator<Item = &str> {
+        let is_of_host = self.infrastructure().is_some_and(|facts| facts.object.kind == ObjectKind::Host);
+        let own = (!is_of_host).then(|| self.service());
+        let passed_on_by = self.fault().into_iter().flat_map(|fault| &fault.passed_on_by);
+        own.into_iter().chain(passed_on_by.map(|name| &**name))
     }
 
     /// Its id, its incident's id and its end.
@@ -241,6 +278,11 @@ impl Finding {
                     && ours.shares_operation(other)
                     && ours.shares_cause(other)
                     && subjects.is_none_or(|(ours, other)| ours.names.iter().any(|name| other.names.contains(name)))
+            }
+            (Finding::Pattern(left), Finding::Pattern(right))
+                if left.source.is_returned() && right.source.is_returned() =>
+            {
+                self.returned_group() == other.returned_group()
             }
             // A pattern changes as more shapes join it.
             (Finding::Pattern(ours), Finding::Pattern(other)) => {

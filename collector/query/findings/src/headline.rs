@@ -9,11 +9,19 @@ use infrastructure::Facts;
 use model::Amount;
 
 /// Most names that a headline lists.
-const NAMES_MAX: usize = 3;
+pub(crate) const NAMES_MAX: usize = 3;
 /// Most characters of a message in a headline.
 const MESSAGE_CHARACTERS_MAX: usize = 140;
 /// A percentile that has grown by a smaller factor does not show a delay.
 const GROWTH_MIN: f64 = 1.3;
+
+/// The figures that show a delay.
+pub(crate) enum Durations {
+    /// No percentile has grown much, so the spans from this duration on are counted.
+    SlowSpans { threshold: Amount },
+    /// The percentile that has grown, during the fault and before it.
+    Percentile { name: &'static str, now: Amount, before: Option<Amount> },
+}
 
 impl Finding {
     /// What is wrong and where, such as `payment: 87% errors in POST /charges`.
@@ -21,9 +29,12 @@ impl Finding {
         match self {
             Finding::Fault(fault) => fault.headline(),
             Finding::Pattern(pattern) => {
-                let line: String =
-                    pattern.message.lines().next().unwrap_or("").chars().take(MESSAGE_CHARACTERS_MAX).collect();
-                format!("{}: new {}: {line}", pattern.service, if pattern.is_error { "error" } else { "warning" })
+                let kind = match (pattern.source.is_returned(), pattern.is_error) {
+                    (true, _) => "resolved exception is back",
+                    (false, true) => "new error",
+                    (false, false) => "new warning",
+                };
+                format!("{}: {kind}: {}", pattern.service, first_line(&pattern.message))
             }
         }
     }
@@ -41,9 +52,9 @@ impl Fault {
         let what = match self.kind {
             FaultKind::Failure => self.failure(&work, &names),
             FaultKind::Delay if self.detail(DetailKind::Frequent).is_some() => {
-                format!("{work} slow ({}): {names} {} more often", self.durations(), self.tense("runs", "ran"))
+                format!("{work} slow ({}): {names} {} more often", self.format_durations(), self.tense("runs", "ran"))
             }
-            FaultKind::Delay => format!("{work} slow ({})", self.durations()),
+            FaultKind::Delay => format!("{work} slow ({})", self.format_durations()),
             FaultKind::Refusals => format!("{} in {work} (status {names})", self.format_affected("refused")),
             FaultKind::Wait => {
                 let place = queue.map_or_else(String::new, |name| format!(" in {name}"));
@@ -127,7 +138,7 @@ impl Fault {
         format!("{reason} — {figures}")
     }
 
-    fn with_reason(&self, what: String) -> String {
+    pub(crate) fn with_reason(&self, what: String) -> String {
         match &self.error {
             Some(error) => format!("{what} — {error}"),
             None => what,
@@ -143,8 +154,12 @@ impl Fault {
         if self.is_sampled_unevenly {
             format!("{} {noun}", self.during.affected)
         } else {
-            format!("{} {noun}", percent(self.during.affected as f64 / self.during.stats.requests.max(1) as f64))
+            format!("{} {noun}", percent(self.affected_share()))
         }
+    }
+
+    pub(crate) fn affected_share(&self) -> f64 {
+        self.during.affected as f64 / self.during.stats.requests.max(1) as f64
     }
 
     fn work(&self) -> String {
@@ -158,8 +173,18 @@ impl Fault {
         self.only.as_ref().map_or(work.clone(), |only| format!("{work} for {}={}", only.field, only.value))
     }
 
+    fn format_durations(&self) -> String {
+        match self.durations() {
+            Durations::SlowSpans { threshold } => {
+                format!("{} of {} took {threshold} or more", self.during.affected, self.during.stats.requests)
+            }
+            Durations::Percentile { name, now, before: Some(before) } => format!("{name} {now}, was {before}"),
+            Durations::Percentile { name, now, before: None } => format!("{name} {now}"),
+        }
+    }
+
     /// The 95th percentile, unless it has grown little and the median more. If neither has grown, the count of slow spans.
-    fn durations(&self) -> String {
+    pub(crate) fn durations(&self) -> Durations {
         let during = &self.during.stats;
         let before = &self.before.stats;
         let median = (during.p50_nanos, before.p50_nanos);
@@ -170,16 +195,15 @@ impl Fault {
             && growth((now, then)) < GROWTH_MIN
             && then.is_some()
         {
-            return format!(
-                "{} of {} took {} or more",
-                self.during.affected,
-                during.requests,
-                Amount::from_nanos(slow)
-            );
+            return Durations::SlowSpans { threshold: Amount::from_nanos(slow) };
         }
-        let was = then.map_or_else(String::new, |nanos| format!(", was {}", duration(nanos)));
-        format!("{name} {}{was}", duration(now.unwrap_or(0)))
+        Durations::Percentile { name, now: duration(now.unwrap_or(0)), before: then.map(duration) }
     }
+}
+
+/// As much of a message as a headline shows.
+pub(crate) fn first_line(message: &str) -> String {
+    message.lines().next().unwrap_or("").chars().take(MESSAGE_CHARACTERS_MAX).collect()
 }
 
 /// Divides a current duration by the earlier one. The result is about 0 if either is unknown.
@@ -189,7 +213,7 @@ fn growth(durations: (Option<i64>, Option<i64>)) -> f64 {
 }
 
 /// Converts a count to a rate, over at least one second.
-fn per_minute(spans: u64, time: model::TimeRange) -> f64 {
+pub(crate) fn per_minute(spans: u64, time: model::TimeRange) -> f64 {
     spans as f64 * 60.0 / time.end.since(time.start).as_secs_f64().max(1.0)
 }
 
@@ -198,7 +222,7 @@ fn listed(names: &[Box<str>]) -> String {
     if names.len() > NAMES_MAX { format!("{shown} and others") } else { shown }
 }
 
-fn percent(share: f64) -> String {
+pub(crate) fn percent(share: f64) -> String {
     if share < 0.1 { format!("{:.1}%", share * 100.0) } else { format!("{:.0}%", share * 100.0) }
 }
 

@@ -7,10 +7,10 @@
 //! Start at [`group`] and [`rank`]. [`super::related`] decides which findings are related.
 
 use crate::fault::{DetailKind, FaultKind, begin_together, distance};
-use crate::finding::{Finding, PatternSource, Severity};
+use crate::finding::{Finding, Severity};
 use crate::related::{AFTERMATH, RelatedFinding, active_time};
 use basics::Timestamp;
-use infrastructure::{ObjectKind, ProblemKind};
+use infrastructure::ProblemKind;
 use model::TimeRange;
 
 /// Findings with one cause.
@@ -178,10 +178,7 @@ fn incident(mut group: Vec<RelatedFinding>) -> (Incident, Vec<Finding>) {
     // The affected services are collected before redundant findings are removed, so that theirs are still named.
     let mut affects: Vec<Box<str>> = Vec::new();
     for (_, finding) in &ranked {
-        let passed_on_by = finding.fault().into_iter().flat_map(|fault| &fault.passed_on_by).map(|name| &**name);
-        // The finding of a host is named after that host, which is no service.
-        let is_of_host = finding.infrastructure().is_some_and(|facts| facts.object.kind == ObjectKind::Host);
-        for name in (!is_of_host).then(|| finding.service()).into_iter().chain(passed_on_by) {
+        for name in finding.harmed_services() {
             if *name != *service && !affects.iter().any(|known| **known == *name) {
                 affects.push(name.into());
             }
@@ -230,7 +227,7 @@ fn add_logged_errors(group: &mut [RelatedFinding]) {
                 other.hits.keys().filter(|trace| failure.hits_trace(**trace)).count() * 2
                     > other.hits.len().max(failure.hits.len())
             })
-            .find_map(|other| other.pattern().filter(|pattern| pattern.source == PatternSource::Exception));
+            .find_map(|other| other.pattern().filter(|pattern| pattern.source.is_exception()));
         let error: Option<Box<str>> = logged.map(|pattern| pattern.message.as_str().into());
         if let Finding::Fault(fault) = &mut group[index].finding
             && fault.kind == FaultKind::Failure
@@ -282,6 +279,9 @@ fn troubles_same_service(found: &RelatedFinding, other: &RelatedFinding) -> bool
 /// Among equally unexplained findings, the kind that is nearest to a cause ranks first. The state of queues and pools, and drops in
 /// traffic, are usually effects.
 fn cause_rank(found: &RelatedFinding) -> u8 {
+    if found.pattern().is_some_and(|pattern| pattern.source.is_returned()) {
+        return 5;
+    }
     let Some(fault) = found.fault() else { return if found.finding.is_of_gateway() { 10 } else { 6 } };
     match fault.kind {
         // A workload lacks pods for any reason, so what its service reports about itself may say more.

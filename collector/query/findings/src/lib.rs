@@ -11,7 +11,7 @@
 //!
 //! [`readings`] and the faults of the [`platform`] come from metrics, [`messages`] from logs, and [`new_exceptions`] and [`releases`] from both logs and spans. The
 //! [`tracked`] findings are added, and all are joined into [`incidents`] and counted over their own [`periods`]. All this is
-//! done [`by_environment`].
+//! done [`by_environment`]. The [`triage`] of exceptions adds those that have returned, and removes those that are ignored.
 //!
 //! Start at [`findings`] and [`detection`]. [`episodes`] explains how an episode is told from chance, and [`cache`] why a
 //! search reads little that an earlier one has read.
@@ -22,6 +22,7 @@ mod cache;
 mod candidates;
 mod cause;
 mod context;
+mod decision;
 mod described;
 mod detection;
 mod draft;
@@ -35,6 +36,7 @@ mod gateways;
 mod headline;
 mod incidents;
 mod instances;
+mod korean;
 mod life;
 mod measured;
 mod messages;
@@ -61,11 +63,13 @@ mod subscriptions;
 mod time_spent;
 mod tracked;
 mod tracked_incident;
+mod triage;
 mod values;
 mod waits;
 
 pub use by_environment::findings;
 pub use cache::{FindingsCache, TenantCache};
+pub use decision::{Decision, Triage, TriageState};
 pub use fault::{CallTarget, Caller, Detail, DetailKind, Fault, FaultKind, FaultStats, Only};
 pub use finding::{Finding, NewPattern, PatternSource, Severity};
 pub use incidents::Incident;

@@ -15,7 +15,7 @@ use crate::incidents::Incident;
 use crate::related::AFTERMATH;
 use crate::result::FindingsResult;
 use crate::stops::SILENCE_MIN;
-use crate::tracked_incident::{Notice, TrackedIncident};
+use crate::tracked_incident::{Notice, TrackedIncident, serves_users};
 use basics::Timestamp;
 use model::Environment;
 use std::time::Duration;
@@ -145,7 +145,9 @@ fn is_due(finding: &Finding, first_seen: Timestamp, now: Timestamp) -> bool {
 
 /// Whether a finding has shown nothing for minutes, or since an incident that had it was closed.
 fn is_stale(finding: &Finding, all: &[TrackedIncident], now: Timestamp) -> bool {
-    now.since(finding.active_time().end) > QUIET_MIN
+    let is_quiet = now.since(finding.active_time().end) > QUIET_MIN;
+    // A single occurrence of a resolved exception is news, however late it is seen.
+    (is_quiet && finding.returned_group().is_none())
         || all.iter().any(|known| {
             known.closed.is_some_and(|closed| finding.active_time().end <= closed)
                 && (known.id == finding.incident() || known.findings.iter().any(|old| old.is_same_as(finding)))
@@ -231,13 +233,6 @@ fn has_dead_letter(findings: &[Finding]) -> bool {
 
 fn last_worsening(findings: &[Finding]) -> Option<Timestamp> {
     findings.iter().filter_map(|finding| finding.fault()?.worsened).max()
-}
-
-/// Whether the environment is production or has no name.
-fn serves_users(environment: &Option<Environment>) -> bool {
-    environment
-        .as_ref()
-        .is_none_or(|Environment(name)| Environment::is_production(name) || **name == *Environment::NONE)
 }
 
 impl TrackedIncident {

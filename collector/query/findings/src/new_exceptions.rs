@@ -3,7 +3,7 @@
 
 use crate::NewPattern;
 use crate::cause::Cause;
-use crate::context::{FindingsContext, QUIET_CASES, QUIET_MIN};
+use crate::context::FindingsContext;
 use crate::episodes::BAD_MIN;
 use crate::evidence::Evidence;
 use crate::fault::{DetailKind, Fault, FaultKind, begin_together};
@@ -13,6 +13,7 @@ use crate::messages::range_tail;
 use crate::observations::observations;
 use crate::related::{AFTERMATH, RelatedFinding};
 use crate::sources::FindingsSources;
+use crate::triage::{self, describe, series_end};
 use basics::Timestamp;
 use executor::QueryError;
 use insights::query_text::{for_service, one_of};
@@ -22,6 +23,8 @@ use std::time::Duration;
 
 /// Most groups that become findings.
 const GROUPS_MAX: usize = 5;
+/// At least this much of the end of a range is searched for resolved groups: the range of the watcher.
+const RETURNS_SEARCHED: Duration = Duration::from_secs(15 * 60);
 /// A group must last this long. A burst may be one pause of a database.
 const LASTS_MIN: Duration = Duration::from_secs(10);
 
@@ -35,8 +38,19 @@ pub(crate) fn add(
     // In a large store only the latest spans are read. The search for a group then shows whether it is older.
     let start = range_tail(window, evidence.searched).start;
     let Some(result) = read_groups(context, sources, start, None, GroupNotes::Nothing)? else { return Ok(()) };
-    let groups: Vec<&ExceptionGroup> = result.groups.iter().filter(|group| is_clearly_new(context, group)).collect();
-    let groups: Vec<_> = groups.into_iter().filter(|group| !is_shown(found, group)).collect();
+    let range = context.request.range;
+    // One occurrence of a resolved group matters, so none may fall between two looks of the watcher.
+    let watched_from = range_tail(range, RETURNS_SEARCHED).start;
+    let longer = if watched_from < start && triage::awaits_returns(sources) {
+        read_groups(context, sources, watched_from, None, GroupNotes::Nothing)?
+    } else {
+        None
+    };
+    triage::apply(context, sources, &longer.as_ref().unwrap_or(&result).groups, found)?;
+    let mut groups: Vec<&ExceptionGroup> = result.groups.iter().collect();
+    groups.retain(|group| {
+        triage::is_undecided(sources, group, range) && is_clearly_new(context, group) && !is_shown(found, group)
+    });
     context.has_more |= groups.len() > GROUPS_MAX;
     for group in groups.into_iter().take(GROUPS_MAX) {
         // The first scan does not collect the names of failed operations. They are read only for a new group that spans
@@ -112,20 +126,10 @@ fn shows(known: &RelatedFinding, group: &ExceptionGroup) -> bool {
     is_there && finding.times().end >= group.first && (is_of_type || begin_together(finding.since(), group.first))
 }
 
-/// Its type and place, and the message of its example.
-fn describe(group: &ExceptionGroup) -> Box<str> {
-    let title = group.title();
-    match group.example.message.lines().next() {
-        Some(message) if !title.contains(message) => crate::cause::shortened(&format!("{title}: {message}")),
-        Some(_) | None => title.into(),
-    }
-}
-
 /// When a group ended; `None` while it goes on.
 fn group_end(context: &FindingsContext<'_>, group: &ExceptionGroup) -> Option<Timestamp> {
     let (last, _) = *group.occurrences.last()?;
-    let between = last.since(group.first) / u32::try_from(group.occurrences.len()).unwrap_or(u32::MAX);
-    (context.request.range.end.since(last) > QUIET_MIN.max(between.saturating_mul(QUIET_CASES))).then_some(last)
+    series_end(context, group.first, last, group.occurrences.len() as u64)
 }
 
 fn from_spans(

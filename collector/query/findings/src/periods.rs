@@ -19,7 +19,6 @@ use crate::sources::FindingsSources;
 use basics::Timestamp;
 use executor::QueryError;
 use model::TimeRange;
-use record_store::Snapshot;
 use std::time::Duration;
 
 /// The shortest time that a fault is counted over.
@@ -58,7 +57,7 @@ pub(crate) fn adjust(
             match &mut member.finding {
                 Finding::Pattern(pattern) if pattern.incident.is_empty() => {
                     if pattern.since.saturating_add(lead) < faults.start {
-                        count_from(context, sources.logs, pattern, faults.start)?;
+                        count_from(context, sources, pattern, faults.start)?;
                     }
                     // A rare message would need a long calm of its own.
                     if has_ended && last <= faults.end.saturating_add(AFTERMATH) {
@@ -195,17 +194,21 @@ fn differs(fault: &Fault, part: &FaultStats) -> bool {
 /// Lets a pattern begin with its first record from a time on.
 pub(crate) fn count_from(
     context: &mut FindingsContext<'_>,
-    logs: &Snapshot,
+    sources: FindingsSources<'_>,
     pattern: &mut NewPattern,
     start: Timestamp,
 ) -> Result<(), QueryError> {
     let time = TimeRange { start, ..pattern.counted };
-    let Some((records, first)) = count_matches(context, logs, &pattern.query, time)? else { return Ok(()) };
+    let snapshot = sources.snapshot_of(pattern.source);
+    let Some((records, first)) = count_matches(context, snapshot, &pattern.query, time)? else { return Ok(()) };
     let Some(since) = first.first() else { return Ok(()) };
     pattern.since = *since;
     pattern.counted.start = *since;
     pattern.records = records;
-    if let (_, Some(message)) = describe_records(&context.newest(logs, &pattern.query, time, DESCRIBED_RECORDS)?) {
+    if pattern.source.is_returned() {
+        return Ok(());
+    }
+    if let (_, Some(message)) = describe_records(&context.newest(snapshot, &pattern.query, time, DESCRIBED_RECORDS)?) {
         pattern.message = message;
     }
     Ok(())

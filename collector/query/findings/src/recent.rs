@@ -9,6 +9,7 @@
 
 use crate::by_environment::findings;
 use crate::cache::{Key, is_cacheable, local_records, record_bytes};
+use crate::decision::Triage;
 use crate::fault::distance;
 use crate::request::FindingsRequest;
 use crate::result::FindingsResult;
@@ -35,6 +36,8 @@ const SCANNED_MIN: u64 = 500_000;
 const FETCHED_MIN: u64 = 50_000;
 /// A generous estimate of the memory of a finding without its record.
 const FINDING_BYTES: u64 = 4_096;
+/// The same for a decision about an exception.
+const TRIAGE_BYTES: u64 = 512;
 
 /// Findings, with the range that they are for.
 #[derive(Debug)]
@@ -46,6 +49,7 @@ pub struct RecentFindings {
     computed: Timestamp,
     took: Duration,
     tracked: Vec<TrackedIncident>,
+    triage: Vec<Triage>,
     /// Of log records and of spans.
     states: [StoreState; 2],
 }
@@ -88,6 +92,7 @@ pub fn recent_findings(
         computed: now,
         took: guard.now().since(now),
         tracked: sources.tracked.to_vec(),
+        triage: sources.triage.to_vec(),
         states,
     });
     if let Some(cache) = cache
@@ -117,6 +122,7 @@ impl RecentFindings {
         distance(self.computed, now) < SHARED_FOR
             && distance(self.range.start, range.start).max(distance(self.range.end, range.end)) <= tolerance
             && self.tracked == sources.tracked
+            && self.triage == sources.triage
             && logs.has_only_grown(sources.logs, new_from)
             && spans.has_only_grown(sources.spans, new_from)
     }
@@ -130,6 +136,7 @@ impl RecentFindings {
         distance(self.computed, now) < lifetime
             && distance(self.range.start, range.start).max(distance(self.range.end, range.end)) <= tolerance
             && self.tracked == sources.tracked
+            && self.triage == sources.triage
             && self.states.map(|state| state.external_deletes) == deletes
     }
 
@@ -137,7 +144,9 @@ impl RecentFindings {
         let FindingsResult { faults, patterns, releases, .. } = &self.result;
         let tracked: usize = self.tracked.iter().map(|incident| incident.findings.len()).sum();
         let records: u64 = patterns.iter().filter_map(|pattern| pattern.record.as_ref()).map(record_bytes).sum();
-        (faults.len() + patterns.len() + releases.len() + tracked) as u64 * FINDING_BYTES + records
+        (faults.len() + patterns.len() + releases.len() + tracked) as u64 * FINDING_BYTES
+            + self.triage.len() as u64 * TRIAGE_BYTES
+            + records
     }
 }
 

@@ -333,7 +333,7 @@ impl RelatedFinding {
     /// Whether a lack of time or of a resource may be its reason. A bug in the code or a change in what requests do has another.
     fn may_be_exhaustion(&self) -> bool {
         let error = match &self.finding {
-            Finding::Pattern(pattern) if pattern.source == PatternSource::Exception => Some(&*pattern.message),
+            Finding::Pattern(pattern) if pattern.source.is_exception() => Some(&*pattern.message),
             Finding::Pattern(_) => None,
             Finding::Fault(_) if self.has_detail(DetailKind::Frequent) || self.has_detail(DetailKind::Repeats) => {
                 return false;
@@ -439,7 +439,7 @@ impl RelatedFinding {
     fn is_logged_as(&self, other: &RelatedFinding) -> bool {
         // Where spans name no exception, a later one in the logs is the only sign of a second fault.
         let is_later = other.finding.since().since(self.finding.since()) > other.finding.start_margin();
-        let is_exception = other.pattern().is_some_and(|pattern| pattern.source == PatternSource::Exception);
+        let is_exception = other.pattern().is_some_and(|pattern| pattern.source.is_exception());
         let is_same_service = self.finding.service() == other.finding.service();
         if is_later && is_exception && is_same_service && !self.has_detail(DetailKind::Exception) {
             return false;

@@ -1,6 +1,8 @@
 //! The data that a search for findings reads.
 
 use crate::cache::TenantCache;
+use crate::decision::Triage;
+use crate::finding::PatternSource;
 use crate::tracked_incident::TrackedIncident;
 use basics::Timestamp;
 use insights::newest;
@@ -18,6 +20,8 @@ pub struct FindingsSources<'a> {
     pub metrics: Option<&'a dyn SeriesSource>,
     /// Its incidents that are open, or were lately.
     pub tracked: &'a [TrackedIncident],
+    /// What its people have decided about groups of exceptions.
+    pub triage: &'a [Triage],
     /// Set for a look that a [`Watcher`](crate::Watcher) follows. Only such a look ends tracked findings.
     pub watch: Option<Watch>,
     /// What earlier searches have read.
@@ -34,7 +38,12 @@ pub struct Watch {
 impl<'a> FindingsSources<'a> {
     /// Log records and spans, without metrics and without tracked incidents.
     pub fn new(logs: &'a Snapshot, spans: &'a Snapshot) -> FindingsSources<'a> {
-        FindingsSources { logs, spans, metrics: None, tracked: &[], watch: None, cache: None }
+        FindingsSources { logs, spans, metrics: None, tracked: &[], triage: &[], watch: None, cache: None }
+    }
+
+    /// The records that the query of a pattern is for.
+    pub(crate) fn snapshot_of(&self, source: PatternSource) -> &'a Snapshot {
+        if source == PatternSource::ReturnedInSpans { self.spans } else { self.logs }
     }
 
     /// The time of the newest log record or span, or after it.

@@ -12,7 +12,7 @@ use crate::described::sample;
 use crate::episodes::{BAD_MIN, Cell, LIKELIER_CONFIRMING, is_confirmed};
 use crate::evidence::Evidence;
 use crate::fault::{DetailKind, Fault, FaultKind, MESSAGE_ID_KEY, distance};
-use crate::finding::{Finding, NewPattern};
+use crate::finding::{Finding, NewPattern, PatternSource};
 use crate::measured::{count_matches, measure};
 use crate::messages::range_tail;
 use crate::periods::count_from;
@@ -225,7 +225,7 @@ fn recurrence(
     }
     let mut again = detected.clone();
     match &mut again {
-        Finding::Pattern(pattern) => count_from(context, checks.sources.logs, pattern, calm_at)?,
+        Finding::Pattern(pattern) => count_from(context, checks.sources, pattern, calm_at)?,
         Finding::Fault(fault) => {
             let later = TimeRange { start: calm_at, ..context.window() };
             let first = count_matches(context, checks.evidence.spans, &fault.query, later)?
@@ -347,14 +347,18 @@ fn recounted(
             Finding::Fault(fault)
         }
         Finding::Pattern(mut pattern) => {
-            if let Some((records, _)) = count_matches(context, checks.sources.logs, &pattern.query, times)? {
+            let snapshot = checks.sources.snapshot_of(pattern.source);
+            if let Some((records, _)) = count_matches(context, snapshot, &pattern.query, times)? {
                 pattern.records = records;
                 pattern.counted = times;
             }
-            pattern.record = context.newest(checks.sources.logs, &pattern.query, times, 1)?.first().cloned();
+            pattern.record = context.newest(snapshot, &pattern.query, times, 1)?.first().cloned();
             // Its rate must not shrink while its end is awaited.
             if let Some(last) = &pattern.record {
                 pattern.counted.end = Timestamp(last.position.time.0.saturating_add(1));
+            }
+            if pattern.source == PatternSource::ReturnedInSpans {
+                pattern.record = None;
             }
             Finding::Pattern(pattern)
         }
@@ -524,7 +528,8 @@ fn health_of_pattern(
     pattern: &NewPattern,
     recent: TimeRange,
 ) -> Result<Health, QueryError> {
-    let Some((records, _)) = count_matches(context, checks.sources.logs, &pattern.query, recent)? else {
+    let snapshot = checks.sources.snapshot_of(pattern.source);
+    let Some((records, _)) = count_matches(context, snapshot, &pattern.query, recent)? else {
         return Ok(Health::Unknown);
     };
     let [usual, expected] =

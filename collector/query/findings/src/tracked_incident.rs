@@ -4,6 +4,8 @@ mod stored;
 
 use crate::finding::{Finding, Severity};
 use basics::Timestamp;
+use model::Environment;
+use std::cmp::Ordering;
 use std::time::Duration;
 
 /// A symptom is followed by itself once it has outlasted the faults of its incident for this long.
@@ -17,7 +19,7 @@ pub struct TrackedIncident {
     /// The suspect when it was last sent.
     pub service: Box<str>,
     /// Set when environments were examined apart.
-    pub environment: Option<model::Environment>,
+    pub environment: Option<Environment>,
     /// The highest severity that it has had since.
     pub severity: Severity,
     /// When it was last opened.
@@ -49,6 +51,42 @@ impl TrackedIncident {
         self.earlier_notices.iter().cloned().chain([Notice { service: self.service.clone(), severity: self.severity }])
     }
 
+    /// When its cause began. One that shows only in metrics may be seen later than the spans that it has harmed.
+    pub fn since(&self) -> Timestamp {
+        let Some(cause) = self.findings.first() else { return self.opened };
+        if cause.has_traces() {
+            return cause.since();
+        }
+        let harm = self.findings.iter().filter(|finding| finding.has_traces());
+        harm.map(Finding::since).fold(cause.since(), Timestamp::min)
+    }
+
+    /// When its last finding ended; `None` while it is open.
+    pub fn until(&self) -> Option<Timestamp> {
+        let closed = self.closed?;
+        Some(self.findings.iter().filter_map(Finding::until).max().unwrap_or(closed))
+    }
+
+    /// The other services that suffer from it.
+    pub fn affects(&self) -> Vec<Box<str>> {
+        let mut services: Vec<Box<str>> = Vec::new();
+        for name in self.findings.iter().flat_map(Finding::harmed_services) {
+            if *name != *self.service && !services.iter().any(|known| **known == *name) {
+                services.push(name.into());
+            }
+        }
+        services
+    }
+
+    /// Orders two open incidents, the worse one first: those that users can notice, then by severity, then by their harm.
+    pub fn cmp_urgency(&self, other: &TrackedIncident) -> Ordering {
+        let harm = |incident: &TrackedIncident| incident.findings.iter().map(Finding::harm).sum::<f64>();
+        serves_users(&other.environment)
+            .cmp(&serves_users(&self.environment))
+            .then(other.severity.cmp(&self.severity))
+            .then(harm(other).total_cmp(&harm(self)))
+    }
+
     /// The findings whose recovery it waits for. Each check finds the others anew.
     pub(crate) fn followed(&self) -> impl Iterator<Item = &Finding> {
         let faults = || self.findings.iter().filter(|finding| !finding.is_symptom());
@@ -59,4 +97,11 @@ impl TrackedIncident {
             (index == 0 || !finding.is_symptom() || outlasts || self.is_dismissed).then_some(finding)
         })
     }
+}
+
+/// Whether the environment is production or has no name.
+pub(crate) fn serves_users(environment: &Option<Environment>) -> bool {
+    environment
+        .as_ref()
+        .is_none_or(|Environment(name)| Environment::is_production(name) || **name == *Environment::NONE)
 }

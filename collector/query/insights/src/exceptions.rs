@@ -67,7 +67,7 @@ pub struct ExceptionsResult {
 /// Exceptions with one cause.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ExceptionGroup {
-    /// Equal in all results.
+    /// Equal in all results, and in all builds.
     pub id: u64,
     /// The service that reported it.
     pub service: Box<str>,
@@ -83,6 +83,8 @@ pub struct ExceptionGroup {
     pub is_new: bool,
     /// The versions of the service that have thrown it, in the order in which they first did.
     pub versions: Vec<Box<str>>,
+    /// When each of them last did.
+    pub versions_last_seen: Vec<Timestamp>,
     /// The newest occurrence with a trace, or else the newest.
     pub example: ExceptionExample,
     /// Finds its log records; `None` if it was not logged.
@@ -259,9 +261,8 @@ fn build_group(
     // The time after its last occurrence says nothing about its start. A short burst is not more surprising than one of ten seconds.
     let surprise = occurrences.len() as f64 * (calm.as_secs_f64() / since.as_secs_f64().max(10.0)).ln_1p();
     let kind = tally.kind().into();
-    let mut versions: Vec<(i64, Box<str>)> =
-        tally.versions.into_iter().map(|(version, time)| (time, version)).collect();
-    versions.sort_unstable();
+    let mut versions: Vec<_> = tally.versions.into_iter().collect();
+    versions.sort_by_cached_key(|(version, times)| (*times.start(), version.clone()));
     let [logs_query, spans_query] =
         searches.map(|conditions| Some(format!("{} {}", for_service(&service), conditions?.join(" "))));
     Some(ExceptionGroup {
@@ -274,7 +275,8 @@ fn build_group(
         occurrences,
         first,
         is_new: first >= range.start && (calm >= NEW_AFTER || (calm >= CALM_MIN && surprise >= NEW_SURPRISE)),
-        versions: versions.into_iter().map(|(_, version)| version).collect(),
+        versions_last_seen: versions.iter().map(|(_, times)| Timestamp(*times.end())).collect(),
+        versions: versions.into_iter().map(|(version, _)| version).collect(),
         example: tally.example,
         surprise,
         is_logged_error: tally.is_logged_error,

@@ -2,7 +2,7 @@ use super::*;
 use serde_json::{Value, json};
 
 fn errors(config: Value) -> Vec<ChatError> {
-    serde_json::from_value::<ChatConfig>(config).unwrap().settings().err().unwrap_or_default()
+    serde_json::from_value::<ChatConfig>(config).unwrap().settings(Locale::default()).err().unwrap_or_default()
 }
 
 #[test]

@@ -10,6 +10,7 @@ mod overview;
 mod receivers;
 mod saved_rules;
 mod silences;
+mod slos;
 
 use alerts::{AlertReceivers, RuleRegistry};
 use api_core::state::{QueryState, Routes};
@@ -27,6 +28,7 @@ where
     receivers::declare(routes);
     silences::declare(routes);
     saved_rules::declare(routes);
+    slos::declare(routes);
 }
 
 /// Declares the routes that only run queries.

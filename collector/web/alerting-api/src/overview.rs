@@ -2,8 +2,8 @@
 //!
 //! Always true: the counts are those of all alerts that match, however few are listed.
 
-use crate::silences::shown;
 use crate::limits::{ALERTS_LISTED, ALERTS_LISTED_MAX, SEARCH_CURVES_MAX};
+use crate::silences::shown;
 use alerts::{
     AlertReceivers, Delivery, EvaluatedBy, Matcher, ReceiverHealth, RuleRegistry, SAVED_RULES_FILE, SavedRule, Silence,
     StoredRecords, signal_named,

@@ -8,10 +8,23 @@ use service::json::Time;
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Exceptions {
-    /// The most frequent first. New groups are listed even beyond `limit`, up to as many again.
+    /// Those that have returned, and then the most frequent first. New groups are listed even beyond `limit`, up to as many
+    /// again.
     pub groups: Vec<ExceptionGroup>,
-    /// The number of all groups.
+    /// The number of all groups that match.
     pub total: usize,
+    /// How many groups of the range are in each state, whichever `state` was asked for.
+    #[serde(default)]
+    pub counts: ExceptionCounts,
+    /// If `state` is `returned`, `resolved` or `ignored`: the groups in that state that did not occur in the range, the latest first.
+    #[serde(default)]
+    pub absent: Vec<ExceptionDecision>,
+    /// Why no group has a decision, if their file is unreadable.
+    #[serde(default)]
+    pub problem: Option<String>,
+    /// Whether the caller has the scope `alerts`, which a decision needs.
+    #[serde(default)]
+    pub may_change: bool,
     /// The start of the first bucket of each `trend`.
     pub trend_start: Time,
     /// The width of a bucket.
@@ -26,8 +39,11 @@ pub struct Exceptions {
 /// The exceptions of one service that have the same type and the same innermost application frame.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct ExceptionGroup {
-    /// Equal in all responses of one version.
+    /// Equal in all responses.
     pub id: String,
+    /// Null unless the group is resolved or ignored, or has returned.
+    #[serde(default)]
+    pub decision: Option<ExceptionDecision>,
     pub service: Box<str>,
     /// Empty if no sender names it.
     #[serde(rename = "type")]
@@ -75,4 +91,67 @@ pub struct ExceptionExample {
     pub stack_trace: Box<str>,
     pub trace_id: Option<String>,
     pub span_id: Option<String>,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct ExceptionCounts {
+    pub open: usize,
+    pub returned: usize,
+    pub resolved: usize,
+    pub ignored: usize,
+}
+
+/// What a person has decided about a group.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct ExceptionDecision {
+    /// The id of the group.
+    pub id: String,
+    /// A group has `returned` if it has occurred after it was resolved.
+    #[schemars(extend("enum" = ["returned", "resolved", "ignored"]))]
+    pub state: String,
+    pub service: String,
+    pub title: String,
+    /// When it was resolved or ignored.
+    pub time: Time,
+    /// Empty if the author gave no name.
+    pub by: String,
+    /// The versions that may still throw a resolved exception.
+    pub old_versions: Vec<Box<str>>,
+    /// When it stops being ignored; null for never.
+    pub until: Option<Time>,
+}
+
+/// Names a group of exceptions.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ExceptionId {
+    pub id: String,
+}
+
+/// A group to resolve. `id`, `service` and `title` are those of the group.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ResolveException {
+    pub id: String,
+    pub service: String,
+    pub title: String,
+    /// If the fix is not deployed yet: the values of `service.version` that may still throw it.
+    #[serde(default)]
+    pub old_versions: Vec<Box<str>>,
+    /// The author. With authentication, the name of the credential is used instead.
+    pub by: Option<String>,
+}
+
+/// A group to ignore. `id`, `service` and `title` are those of the group.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct IgnoreException {
+    pub id: String,
+    pub service: String,
+    pub title: String,
+    /// For how long, such as `7d`; by default for ever.
+    #[serde(rename = "for")]
+    pub duration: Option<String>,
+    /// The author. With authentication, the name of the credential is used instead.
+    pub by: Option<String>,
 }

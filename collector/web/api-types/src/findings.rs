@@ -224,6 +224,13 @@ pub struct NewPattern<R = Value> {
     pub before: u64,
     pub baseline: Option<Range>,
     pub shared: Vec<SharedAttribute>,
+    /// Whether its level is below error. Older incident files lack it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub is_warning: Option<bool>,
+    /// Set for an exception that was resolved and has occurred again: the signal that `q` searches.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("enum" = ["logs", "spans", null]))]
+    pub returned_in: Option<String>,
     /// The newest record.
     pub record: Option<R>,
     /// The query for its records.

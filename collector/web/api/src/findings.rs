@@ -1,4 +1,4 @@
-//! `GET /api/v1/findings`: what is wrong, where, and since when, without a query. Also closes incidents.
+//! `GET /api/v1/findings`: what is wrong, where, and since when, without a query.
 
 use crate::limits::FINDINGS_DEFAULT;
 use alerts::RuleRegistry;
@@ -12,22 +12,24 @@ use api_core::render::{AnyRecord, LogRecord};
 use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes};
 use api_types::findings::{
-    Callee, Fault, FaultCaller, FaultDetail, FaultStats, FaultValue, Findings, Incident, IncidentId, NewPattern,
-    Release, SharedAttribute,
+    Callee, Fault, FaultCaller, FaultDetail, FaultStats, FaultValue, Findings, Incident, NewPattern, Release,
+    SharedAttribute,
 };
 use api_types::services::NodeKindName;
-use axum::Json;
 use axum::extract::FromRef;
-use axum::extract::{Request, State};
-use findings::{FindingsCache, FindingsRequest, FindingsSources, RecentFindings, SharedValue, TrackedIncident};
+use axum::extract::State;
+use basics::TenantName;
+use findings::{
+    FindingsCache, FindingsRequest, FindingsSources, PatternSource, RecentFindings, SharedValue, TrackedIncident,
+    Triage,
+};
 use incident::IncidentFile;
-use model::TimeRange;
+use model::{Signal, TimeRange};
 use schemars::JsonSchema;
 use serde::Deserialize;
+use service::ApiError;
 use service::json::Time;
 use service::openapi::{Example, Operation};
-use service::telemetry::AUDIT_TARGET;
-use service::{ApiError, Scope};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -64,29 +66,6 @@ where
         .json::<Findings<LogRecord<'_>>>(200, "The findings, the most harmful first.")
         .examples(&[EXAMPLE]);
     routes.add(operation.query::<FindingsParams>().errors(&[400, 503]), by_get);
-
-    let operation = Operation::post("/api/v1/findings/close", "Closes an open incident")
-        .named("analysis", "close_incident")
-        .description(
-            "Use this when a change is intended, such as a service that was shut down. Receivers get its resolution.",
-        )
-        .body::<IncidentId>()
-        .json::<IncidentId>(200, "The incident is closed.")
-        .errors(&[400, 404, 413, 500, 503]);
-    routes.add(operation.needs(Scope::Alerts), close);
-}
-
-async fn close(
-    State(state): State<QueryState>,
-    State(book): State<Arc<RuleRegistry>>,
-    access: Access,
-    request: Request,
-) -> Result<Json<IncidentId>, ApiError> {
-    let IncidentId { id } = state.read_change(&access, Scope::Alerts, request, "an incident id").await?;
-    let now = state.clock.now();
-    let id = state.change_on_disk(&access, move |tenant| book.incidents.dismiss(tenant, &id, now).map(|()| id)).await?;
-    tracing::info!(target: AUDIT_TARGET, tenant = %access.tenant(), caller = access.name(), id, "incident closed");
-    Ok(Json(IncidentId { id }))
 }
 
 async fn by_get(
@@ -101,11 +80,8 @@ async fn by_get(
         Some(key) => state.findings_locks.lock(key, SIMILAR_WAIT_MAX).await,
         None => None,
     };
-    let known = KnownFindings {
-        file,
-        tracked: book.incidents.for_tenant(access.tenant()),
-        cache: Some(book.findings_cache.clone()),
-    };
+    let cache = Some(book.findings_cache.clone());
+    let known = KnownFindings { cache, ..KnownFindings::new(file, &book, access.tenant()) };
     state.run_query(&access, "findings", params, move |ctx, params| find(ctx, &known, params)).await
 }
 
@@ -125,10 +101,20 @@ fn sharing_key(state: &QueryState, access: &Access, params: &FindingsParams) -> 
 /// The findings that were made earlier.
 pub(crate) struct KnownFindings {
     /// If an incident file is open, only its findings count.
-    pub(crate) file: Option<Arc<IncidentFile>>,
-    pub(crate) tracked: Vec<TrackedIncident>,
+    file: Option<Arc<IncidentFile>>,
+    tracked: Vec<TrackedIncident>,
+    triage: Vec<Triage>,
     /// With it, the result may be a few seconds old, and on ClickHouse a minute.
-    pub(crate) cache: Option<Arc<FindingsCache>>,
+    cache: Option<Arc<FindingsCache>>,
+}
+
+impl KnownFindings {
+    /// What is known about a tenant, without a cache.
+    pub(crate) fn new(file: Option<Arc<IncidentFile>>, book: &RuleRegistry, tenant: &TenantName) -> KnownFindings {
+        let tracked = book.incidents.for_tenant(tenant);
+        let triage = book.exceptions.for_tenant(tenant).unwrap_or_default();
+        KnownFindings { file, tracked, triage, cache: None }
+    }
 }
 
 fn find(ctx: &QueryContext<'_>, known: &KnownFindings, params: FindingsParams) -> Result<BufferedResponse, ApiError> {
@@ -164,7 +150,8 @@ pub(crate) fn respond(
         known.cache.as_ref().zip(ctx.tenant)
     };
     let cache = cache.map(|(cache, tenant)| cache.for_tenant(tenant, state.clock.now()));
-    let sources = FindingsSources { metrics, cache, tracked: &known.tracked, ..FindingsSources::new(&logs, &spans) };
+    let sources = FindingsSources::new(&logs, &spans);
+    let sources = FindingsSources { metrics, cache, tracked: &known.tracked, triage: &known.triage, ..sources };
     let recent = findings::recent_findings(sources, &request, ctx.guard)?;
     let RecentFindings { range, result: ref response, .. } = *recent;
     ctx.json(&Findings {
@@ -196,7 +183,7 @@ fn incident(incident: &findings::Incident, tracked: &[TrackedIncident]) -> Incid
     }
 }
 
-fn fault(fault: &findings::Fault) -> Fault {
+pub(crate) fn fault(fault: &findings::Fault) -> Fault {
     Fault {
         id: fault.id.clone(),
         incident: fault.incident.clone(),
@@ -257,7 +244,8 @@ fn stats(stats: &findings::FaultStats) -> FaultStats {
     }
 }
 
-fn pattern(pattern: &findings::NewPattern) -> NewPattern<AnyRecord<'_>> {
+pub(crate) fn pattern(pattern: &findings::NewPattern) -> NewPattern<AnyRecord<'_>> {
+    let signal = if pattern.source == PatternSource::ReturnedInSpans { Signal::Spans } else { Signal::Logs };
     NewPattern {
         id: pattern.id.clone(),
         incident: pattern.incident.clone(),
@@ -271,6 +259,8 @@ fn pattern(pattern: &findings::NewPattern) -> NewPattern<AnyRecord<'_>> {
         before: pattern.before,
         baseline: Some(to_range(pattern.baseline)),
         shared: pattern.shared.iter().map(shared).collect(),
+        is_warning: Some(!pattern.is_error),
+        returned_in: pattern.source.is_returned().then(|| signal.name().to_owned()),
         record: pattern.record.as_ref().map(render::record),
         q: pattern.query.to_string(),
     }

@@ -54,7 +54,7 @@ async fn save(
     access: Access,
     params: Params<SaveParams>,
 ) -> Result<BufferedResponse, ApiError> {
-    let known = findings::KnownFindings { file, tracked: book.incidents.for_tenant(access.tenant()), cache: None };
+    let known = findings::KnownFindings::new(file, &book, access.tenant());
     state
         .run_query(&access, "incident file", given(params)?, move |ctx: &QueryContext<'_>, params| {
             incident::save(ctx, params, &|range| findings::respond(ctx, &known, range, FINDINGS_MAX, false))

@@ -38,6 +38,10 @@ pub(crate) const TRACE_LOGS_MAX: usize = 5_000;
 /// Default number of findings of each kind in one response.
 pub(crate) const FINDINGS_DEFAULT: usize = 10;
 
+/// Tracked incidents in one response: by default, and at most.
+pub(crate) const INCIDENTS_DEFAULT: usize = 50;
+pub(crate) const INCIDENTS_MAX: usize = 2_000;
+
 /// Fields of a query that are checked when nothing was found; at most the number of conditions that are counted.
 pub(crate) const UNKNOWN_FIELDS_MAX: usize = 8;
 

@@ -8,8 +8,8 @@ use crate::collectors::{self, KnownCollectors};
 use crate::names::{self, NameIndexes};
 use crate::saved_views::store::ViewStore;
 use crate::{
-    backup, bridges, environments, exceptions, federation, findings, gate, incidents, infrastructure,
-    ingestion, journey, records, saved_views, services, statements, traces,
+    backup, bridges, environments, exceptions, federation, findings, gate, incident_history, incidents, infrastructure,
+    ingestion, journey, records, runtime, saved_views, services, statements, traces,
 };
 use alerts::{AlertReceivers, RuleRegistry};
 use api_core::state::{QueryState, Routes};
@@ -17,6 +17,7 @@ use axum::Router;
 use axum::extract::FromRef;
 use basics::ErrorClass;
 use bytes::Bytes;
+use dashboard_api::{DashboardStore, SharedResults};
 use grafana_apis::GrafanaState;
 use http::{Request, Response};
 use http_body_util::BodyExt;
@@ -44,6 +45,10 @@ pub struct ApiState {
     pub alert_receivers: AlertReceivers,
     /// The saved views.
     pub views: Arc<ViewStore>,
+    /// The saved and the provisioned dashboards.
+    pub dashboards: Arc<DashboardStore>,
+    /// The responses that the tabs of a dashboard share.
+    pub shared_results: Arc<SharedResults>,
     /// The index of names of each tenant.
     pub names: Arc<NameIndexes>,
     /// The address of the web UI, for links; empty if it is not configured.
@@ -71,6 +76,7 @@ substates! {
     rules: Arc<RuleRegistry>,
     alert_receivers: AlertReceivers,
     views: Arc<ViewStore>,
+    dashboards: Arc<DashboardStore>,
     names: Arc<NameIndexes>,
     incident: Option<Arc<IncidentFile>>,
     collectors: Option<Arc<dyn KnownCollectors>>,
@@ -127,9 +133,15 @@ impl Api {
         B: http_body::Body<Data = Bytes> + Send + 'static,
         B::Error: Into<BoxError>,
     {
-        // A router is always ready, and cheap to clone.
-        let Ok(response) = self.router.clone().call(request.map(axum::body::Body::new)).await;
+        let request = request.map(axum::body::Body::new);
+        let response = self.state.shared_results.respond(request, |request| self.route(request)).await;
         response.map(|body| body.map_err(BoxError::from).boxed_unsync())
+    }
+
+    async fn route(&self, request: axum::extract::Request) -> axum::response::Response {
+        // A router is always ready, and cheap to clone.
+        let Ok(response) = self.router.clone().call(request).await;
+        response
     }
 }
 
@@ -160,9 +172,9 @@ fn query_tables(document: fn() -> Value) -> [Routes; 2] {
     traces::declare(&mut of_spans);
     journey::declare(&mut of_spans);
     services::declare(&mut of_spans);
+    runtime::declare(&mut of_spans);
     federation::declare(&mut general);
     environments::declare(&mut general);
-    exceptions::declare(&mut general);
     statements::declare(&mut of_spans);
     infrastructure::declare(&mut general);
     gate::declare(&mut general);
@@ -183,8 +195,11 @@ fn stateful_table() -> Routes<ApiState> {
     alerting_api::declare(&mut routes);
     names::declare(&mut routes);
     findings::declare(&mut routes);
+    exceptions::declare(&mut routes);
+    incident_history::declare(&mut routes);
     incidents::declare(&mut routes);
     saved_views::declare(&mut routes);
+    dashboard_api::declare(&mut routes);
     backup::declare(&mut routes);
     collectors::declare(&mut routes);
     routes

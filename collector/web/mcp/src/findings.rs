@@ -41,6 +41,7 @@ pub(crate) fn report(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
     }
     if let Some(message) = messages.first()
         && faults.is_empty()
+        && message.returned_in.as_deref() != Some("spans")
     {
         let arguments =
             within(requested_range(call, message.since, message.until), json!({ "q": message.q, "limit": 3 }));
@@ -60,11 +61,15 @@ pub(crate) fn report(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
     let faults: Vec<Value> = faults.iter().map(|fault| shown_fault(&mut report, call, fault)).collect();
     let messages = messages.into_iter().map(|message| {
         let record = message.record.unwrap_or_default();
-        json!({
+        let mut shown = json!({
             "service": message.service, "since": message.since, "until": message.until, "records": message.records,
             "before": message.before, "shared": message.shared,
             "example": { "body": record["body"], "trace_id": record["trace_id"] },
-        })
+        });
+        if message.returned_in.is_some() {
+            shown["resolved_exception_that_returned"] = json!(message.message);
+        }
+        shown
     });
     let releases = releases
         .iter()

@@ -2,6 +2,7 @@
 
 use super::formats::ChatFormat;
 use super::route::Route;
+use crate::locale::Locale;
 use rules::{Alert, AlertState, Notification, Template};
 use service::secret::Secret;
 
@@ -28,6 +29,8 @@ pub enum ChatBody {
         format: ChatFormat,
         /// The chat that a Telegram bot writes to; else empty.
         chat_id: String,
+        /// The language of its fixed words, and the zone of its times.
+        locale: Locale,
     },
     /// By the operator's template.
     Template {
@@ -76,7 +79,9 @@ impl ChatBody {
             older.sort_by_key(|alert| escalation(alert) == 0);
         }
         let (template, is_json) = match self {
-            ChatBody::Ready { format, chat_id } => return Ok(format.body(&alerts, external_url, chat_id).to_string()),
+            ChatBody::Ready { format, chat_id, locale } => {
+                return Ok(format.body(&alerts, external_url, chat_id, *locale).to_string());
+            }
             ChatBody::Template { template, content_type } => (template, content_type.contains("json")),
         };
         let shown = alerts.len().min(TEMPLATE_ALERTS_MAX);

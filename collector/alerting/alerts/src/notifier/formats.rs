@@ -6,6 +6,9 @@
 //!
 //! Start at [`ChatFormat::body`].
 
+use crate::incidents::find_acknowledgement_text;
+use crate::locale::Locale;
+use basics::Timestamp;
 use rules::{Alert, AlertState, strip_markup};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -53,12 +56,14 @@ pub enum ChatFormat {
 struct Line {
     text: String,
     url: String,
+    /// The text of the link.
+    label: &'static str,
 }
 
 impl ChatFormat {
     /// The message about alerts of one name.
-    pub(super) fn body(self, alerts: &[Alert], external_url: &str, chat_id: &str) -> Value {
-        let lines = self.lines(alerts, external_url);
+    pub(super) fn body(self, alerts: &[Alert], external_url: &str, chat_id: &str, locale: Locale) -> Value {
+        let lines = self.lines(alerts, external_url, locale);
         match self {
             ChatFormat::Slack => json!({ "text": self.join_lines(&lines), "unfurl_links": false }),
             ChatFormat::Mattermost
@@ -103,16 +108,23 @@ impl ChatFormat {
     }
 
     /// The title, as many alerts as fit, and the number of the others.
-    fn lines(self, alerts: &[Alert], external_url: &str) -> Vec<Line> {
+    fn lines(self, alerts: &[Alert], external_url: &str, locale: Locale) -> Vec<Line> {
+        let language = locale.language;
+        let label = language.choose("open", "열기");
         let firing = alerts.iter().filter(|alert| alert.state == AlertState::Firing).count();
-        let counts =
-            [(firing, "firing"), (alerts.len() - firing, "resolved")].into_iter().filter(|(count, _)| *count > 0);
-        let counts: Vec<String> = counts.map(|(count, state)| format!("{count} {state}")).collect();
+        let resolved = alerts.len() - firing;
+        let mut counts = Vec::new();
+        if firing > 0 {
+            counts.push(language.choose(format!("{firing} firing"), format!("발생 {firing}건")));
+        }
+        if resolved > 0 {
+            counts.push(language.choose(format!("{resolved} resolved"), format!("해결 {resolved}건")));
+        }
         let name = self.quoted(alerts.first().map_or("", |alert| alert.labels.get("alertname")), NAME_BYTES_MAX);
-        let mut lines = vec![Line { text: format!("{name}: {}", counts.join(", ")), url: String::new() }];
+        let mut lines = vec![Line { text: format!("{name}: {}", counts.join(", ")), url: String::new(), label }];
         let mut available = self.bytes_max() - lines[0].text.len() - REST_BYTES;
         for alert in alerts.iter().take(LISTED_MAX) {
-            let mut line = Line { text: self.text_for(alert), url: alert.url(external_url) };
+            let mut line = Line { text: self.text_for(alert, locale), url: alert.url(external_url), label };
             // The first alert is always listed, if need be without its link.
             if lines.len() == 1 && self.linked(&line).len() >= available {
                 line.url.clear();
@@ -123,20 +135,27 @@ impl ChatFormat {
         }
         let rest = alerts.len() + 1 - lines.len();
         if rest > 0 {
-            lines.push(Line { text: format!("and {rest} more"), url: String::new() });
+            let text = language.choose(format!("and {rest} more"), format!("외 {rest}건"));
+            lines.push(Line { text, url: String::new(), label });
         }
         lines
     }
 
-    fn text_for(self, alert: &Alert) -> String {
+    fn text_for(self, alert: &Alert, locale: Locale) -> String {
         let summary = ["summary", "description", "message"]
             .into_iter()
             .find_map(|key| alert.annotations.iter().find(|(name, text)| name == key && !text.is_empty()));
-        let summary = summary.map_or_else(|| format!("value {}", rounded(alert.value)), |(_, text)| text.clone());
+        let value = locale.language.choose("value", "값");
+        let summary = summary.map_or_else(|| format!("{value} {}", rounded(alert.value)), |(_, text)| text.clone());
         let labels = alert.labels.iter().filter(|(name, _)| &**name != "alertname");
         let labels = labels.map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(", ");
         let state = if alert.state == AlertState::Firing { "🔴" } else { "✅" };
-        let texts = [summary, labels].into_iter().filter(|text| !text.trim().is_empty());
+        let acknowledged = find_acknowledgement_text(alert)
+            .map(|text| format!("{}: {text}", locale.language.choose("acknowledged", "확인됨")))
+            .unwrap_or_default();
+        let texts = [summary, period_of(alert, locale), acknowledged, labels]
+            .into_iter()
+            .filter(|text| !text.trim().is_empty());
         let texts: Vec<String> = texts.map(|text| self.quoted(text.trim(), TEXT_BYTES_MAX)).collect();
         format!("{state} {}", texts.join(" · "))
     }
@@ -175,15 +194,15 @@ impl ChatFormat {
         }
     }
 
-    fn linked(self, Line { text, url }: &Line) -> String {
+    fn linked(self, Line { text, url, label }: &Line) -> String {
         match self {
             _ if url.is_empty() => text.clone(),
-            ChatFormat::Slack => format!("{text} <{}|open>", url.replace('&', "&amp;")),
-            ChatFormat::GoogleChat => format!("{text} <{url}|open>"),
+            ChatFormat::Slack => format!("{text} <{}|{label}>", url.replace('&', "&amp;")),
+            ChatFormat::GoogleChat => format!("{text} <{url}|{label}>"),
             // The angle brackets suppress a preview.
-            ChatFormat::Discord => format!("{text} [open](<{url}>)"),
-            ChatFormat::Mattermost | ChatFormat::RocketChat | ChatFormat::Jandi => format!("{text} [open]({url})"),
-            ChatFormat::Telegram => format!("{text} <a href=\"{}\">open</a>", url.replace('&', "&amp;")),
+            ChatFormat::Discord => format!("{text} [{label}](<{url}>)"),
+            ChatFormat::Mattermost | ChatFormat::RocketChat | ChatFormat::Jandi => format!("{text} [{label}]({url})"),
+            ChatFormat::Telegram => format!("{text} <a href=\"{}\">{label}</a>", url.replace('&', "&amp;")),
             ChatFormat::Teams
             | ChatFormat::KakaoWork
             | ChatFormat::NaverWorks
@@ -192,6 +211,18 @@ impl ChatFormat {
                 format!("{text}\n{url}")
             }
         }
+    }
+}
+
+/// When an alert fired and ended. It is empty unless a zone was chosen, since a chat shows the local time of each message.
+fn period_of(alert: &Alert, locale: Locale) -> String {
+    if locale.zone.is_none() {
+        return String::new();
+    }
+    let since = Timestamp::from_millis(alert.fired_ms.unwrap_or(alert.active_ms));
+    match alert.state {
+        AlertState::Resolved { at_ms } => locale.format_period(since, Some(Timestamp::from_millis(at_ms))),
+        AlertState::Pending | AlertState::Firing => locale.format_period(since, None),
     }
 }
 
@@ -206,9 +237,9 @@ fn build_card(lines: &[Line]) -> Value {
 
 /// Renders a line of an Adaptive Card, with its link if it has one.
 fn build_text_block(line: &Line) -> Value {
-    let Line { text, url } = line;
+    let Line { text, url, label } = line;
     let action = json!({ "type": "Action.OpenUrl", "url": url });
-    let link = json!({ "type": "TextRun", "text": " open", "color": "Accent", "selectAction": action });
+    let link = json!({ "type": "TextRun", "text": format!(" {label}"), "color": "Accent", "selectAction": action });
     let runs = [json!({ "type": "TextRun", "text": text })].into_iter().chain((!url.is_empty()).then_some(link));
     json!({ "type": "RichTextBlock", "inlines": runs.collect::<Vec<_>>() })
 }

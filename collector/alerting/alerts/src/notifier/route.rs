@@ -11,6 +11,7 @@
 //! Start at [`Router::select`].
 
 use super::AlertBatch;
+use crate::incidents::is_acknowledged;
 use crate::tenant_label::TENANT_LABEL;
 use basics::millis;
 use model::LabelSet;
@@ -169,7 +170,8 @@ impl Router {
             if !is_resolved {
                 group.firing.insert(key, (alert.clone(), now_ms.saturating_add(millis(batch.validity))));
                 let left_ms = queued.map_or(0, |queued| millis(self.route.repeat_interval) - (now_ms - queued.sent_ms));
-                if left_ms <= 0 {
+                let is_reminder = queued.is_some_and(|queued| !queued.is_resolved);
+                if left_ms <= 0 && !(is_reminder && is_acknowledged(alert)) {
                     changed.insert(labels);
                 } else if group.reminder.is_none() {
                     // The receiver was told before a restart or a silence.
@@ -209,8 +211,10 @@ impl Router {
             let Some(reminder) = group.reminder.take_if(|reminder| reminder.due <= now) else { continue };
             let now_ms = reminder.due_ms.saturating_add(millis(now - reminder.due));
             group.firing.retain(|_, (_, valid_ms)| *valid_ms > now_ms);
-            if !group.firing.is_empty() {
+            if group.firing.values().any(|(alert, _)| !is_acknowledged(alert)) {
                 reminded.extend(group.firing.values().map(|(alert, _)| alert.resent_at(now_ms)));
+            }
+            if !group.firing.is_empty() {
                 group.reminder = Reminder::after(self.route.repeat_interval, now, now_ms);
             }
         }

@@ -8,7 +8,7 @@
 
 use super::lease::{Lease, Need, Role};
 use super::{Evaluator, TIMEOUT_MIN};
-use crate::incidents::{StoredIncident, build_alert, incident_labels};
+use crate::incidents::{AlertContext, IncidentEvent, IncidentRecord, StoredIncident, build_alert, incident_labels};
 use crate::notifier::AlertBatch;
 use basics::{TenantId, TenantName, Timestamp, error_chain};
 use executor::QueryGuard;
@@ -17,7 +17,6 @@ use model::TimeRange;
 use service::{StopFlag, timers};
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::Arc;
 use std::time::Duration;
 
 /// How often to check whether a look or a notification is due.
@@ -64,11 +63,19 @@ struct WatchedTenant {
     /// Since when its data has been fresh, and whether that has ever lasted.
     fresh_since: Option<Timestamp>,
     is_live: bool,
-    /// The newest state, while it cannot be saved.
-    unsaved: Option<Arc<Vec<StoredIncident>>>,
-    /// The ids, numbers of notices and ends of the incidents that were last sent, and when they are resent.
-    sent: Vec<(String, usize, Option<Timestamp>)>,
+    is_record_failing: bool,
+    /// The incidents that were last sent, and when they are resent.
+    sent: Vec<SentState>,
     resend_at: Duration,
+}
+
+/// An incident is sent at once when any of this changes.
+#[derive(PartialEq)]
+struct SentState {
+    id: String,
+    notices: usize,
+    closed: Option<Timestamp>,
+    acknowledged: Option<Timestamp>,
 }
 
 impl WatchedTenant {
@@ -106,6 +113,7 @@ impl IncidentWatcher {
         let check_interval = timers::scaled(CHECK_INTERVAL);
         while !stop.wait(timers::scaled(POLL_INTERVAL)) {
             if self.lease.as_mut().is_some_and(|lease| lease.poll().0 == Role::Follower) {
+                self.evaluator.book.incidents.forget_unsaved();
                 continue;
             }
             // The process logs about its notifications, so it must not be notified of its own logs.
@@ -123,6 +131,7 @@ impl IncidentWatcher {
                     if catch_unwind(AssertUnwindSafe(|| self.check(&name, id, &mut watched, stop))).is_err() {
                         tracing::error!(tenant = %name, "a look for findings has panicked; incidents may be missed");
                     }
+                    self.record(&name, &mut watched);
                     let waited = self
                         .lease
                         .as_ref()
@@ -145,24 +154,19 @@ impl IncidentWatcher {
         service::telemetry::thread_cpu_time().unwrap_or_else(|| self.evaluator.clock.monotonic())
     }
 
-    fn stored(&self, tenant: &TenantName, watched: &WatchedTenant) -> Arc<Vec<StoredIncident>> {
-        watched
-            .unsaved
-            .clone()
-            .unwrap_or_else(|| self.evaluator.book.incidents.0.for_tenant(tenant).unwrap_or_default())
-    }
-
     fn check(&self, name: &TenantName, id: TenantId, watched: &mut WatchedTenant, stop: &StopFlag) {
         let Evaluator { logs, spans, history, clock, memory, book, .. } = &self.evaluator;
-        let saved = book.incidents.0.for_tenant(name).unwrap_or_default();
-        let stored = self.stored(name, watched);
+        let saved = book.incidents.tracked.for_tenant(name).unwrap_or_default();
+        let stored = book.incidents.stored(name);
+        let was_unsaved = book.incidents.is_unsaved(name);
         let now = clock.now();
         let tracked: Vec<TrackedIncident> = stored.iter().map(|entry| entry.incident.clone()).collect();
         let logs = logs.snapshot(id);
         let spans = spans.snapshot(id);
         let metrics = history.snapshot(id);
-        let sources =
-            FindingsSources { metrics: Some(&metrics), tracked: &tracked, ..FindingsSources::new(&logs, &spans) };
+        let triage = book.exceptions.for_tenant(name).unwrap_or_default();
+        let sources = FindingsSources::new(&logs, &spans);
+        let sources = FindingsSources { metrics: Some(&metrics), tracked: &tracked, triage: &triage, ..sources };
         watched.fresh_since = (now.since(sources.newest()) <= FRESH).then(|| watched.fresh_since.unwrap_or(now));
         // An import is fresh at one look, and its newest record stays the same.
         watched.is_live |= watched.fresh_since.is_some_and(|since| sources.newest().since(since) >= FRESH);
@@ -195,7 +199,7 @@ impl IncidentWatcher {
                 Some(_) | None => StoredIncident { incident, sender: this_collector, renewed: now },
             })
             .collect();
-        if watched.unsaved.is_none()
+        if !was_unsaved
             && !stored.iter().any(|old: &StoredIncident| {
                 old.sender == this_collector && old.incident.closed.is_none() && now.since(old.renewed) >= SAVE_INTERVAL
             })
@@ -203,7 +207,7 @@ impl IncidentWatcher {
         {
             return;
         }
-        let changed = book.incidents.0.change(name, |all| {
+        let changed = book.incidents.tracked.change(name, |all| {
             // Otherwise a person or another collector was quicker, and the next look starts from their state.
             if *all == *saved {
                 all.clone_from(&next);
@@ -211,16 +215,30 @@ impl IncidentWatcher {
             Ok(())
         });
         if let Err(error) = &changed
-            && watched.unsaved.is_none()
+            && !was_unsaved
         {
             tracing::error!(tenant = %name, ?error, "cannot save incidents; their alerts are still sent");
         }
-        watched.unsaved = changed.is_err().then(|| Arc::new(next));
+        book.incidents.set_unsaved(name, changed.is_err().then_some(next));
+    }
+
+    /// Writes what outlasts the tracked incidents: their history, and which resolved exceptions have returned.
+    fn record(&self, tenant: &TenantName, watched: &mut WatchedTenant) {
+        let Evaluator { book, clock, .. } = &self.evaluator;
+        let history = book.incidents.update_history(tenant, clock.now());
+        let returns = book.exceptions.note_returns(tenant, &book.incidents.for_tenant(tenant));
+        let outcome = history.and(returns);
+        if let Err(error) = &outcome
+            && !watched.is_record_failing
+        {
+            tracing::warn!(%tenant, ?error, "cannot save the history of incidents; this is retried");
+        }
+        watched.is_record_failing = outcome.is_err();
     }
 
     fn notify(&self, tenant: &TenantName, watched: &mut WatchedTenant) {
         let Evaluator { book, clock, external, receivers, logs, .. } = &self.evaluator;
-        let stored = self.stored(tenant, watched);
+        let stored = book.incidents.stored(tenant);
         let now = clock.now();
         let due: Vec<&TrackedIncident> = stored
             .iter()
@@ -233,8 +251,13 @@ impl IncidentWatcher {
             })
             .map(|entry| &entry.incident)
             .collect();
-        let state: Vec<_> =
-            due.iter().map(|incident| (incident.id.clone(), incident.earlier_notices.len(), incident.closed)).collect();
+        let history = book.incidents.history.for_tenant(tenant).unwrap_or_default();
+        let mut state = Vec::new();
+        for incident in &due {
+            let acknowledged = find_acknowledgement(&history, incident).map(|event| event.time);
+            let notices = incident.earlier_notices.len();
+            state.push(SentState { id: incident.id.clone(), notices, closed: incident.closed, acknowledged });
+        }
         if state == watched.sent && clock.monotonic() < watched.resend_at {
             return;
         }
@@ -244,12 +267,22 @@ impl IncidentWatcher {
             Some(&external.url).filter(|url| !url.is_empty()).or(book.own_url.get()).map_or("", String::as_str);
         let mut alerts = Vec::new();
         for incident in due {
+            let acknowledgement = find_acknowledgement(&history, incident);
+            let context = AlertContext { base_url, locale: self.evaluator.locale, acknowledgement, now };
             for labels in incident_labels(incident) {
-                alerts.push(build_alert(incident, book.sent_labels(tenant, &labels), base_url, now));
+                alerts.push(build_alert(incident, book.sent_labels(tenant, &labels), context));
             }
         }
         self.evaluator.send(AlertBatch { alerts, validity: TIMEOUT_MIN, external_url: external.url.clone() });
     }
+}
+
+/// The acknowledgement of an incident as it is now. One from before its last escalation does not count, even if the history lags.
+fn find_acknowledgement<'a>(history: &'a [IncidentRecord], incident: &TrackedIncident) -> Option<&'a IncidentEvent> {
+    let record = history.iter().rfind(|record| record.incident.id == incident.id)?;
+    let known = &record.incident;
+    let is_same_notice = known.opened == incident.opened && known.earlier_notices == incident.earlier_notices;
+    if is_same_notice { record.acknowledgement() } else { None }
 }
 
 /// What must be saved at once when it changes: all but the figures.

@@ -42,8 +42,9 @@ fn a_caller_adds_no_template_long_window_or_unbounded_pipe() {
 
 #[test]
 fn a_search_in_one_environment_labels_its_alert() {
-    let is_labelled =
-        |q: &str| SavedRule::file(&[with("q", json!(q)).unwrap()], Language::English).contains(r#"labels: { environment: "qa" }"#);
+    let is_labelled = |q: &str| {
+        SavedRule::file(&[with("q", json!(q)).unwrap()], Language::English).contains(r#"labels: { environment: "qa" }"#)
+    };
     assert!(is_labelled("level:error (deployment.environment.name=qa OR deployment.environment=qa)"));
     assert!(
         !is_labelled("deployment.environment.name=qa OR level:error") && !is_labelled("NOT deployment.environment=qa")

@@ -71,7 +71,7 @@ impl Indicator {
     }
 
     fn matchers(&self) -> String {
-        let mut matchers = vec![equals("service", &self.service), r#"is_request!="false""#.to_owned()];
+        let mut matchers = vec![service_matchers(&self.service), r#"is_request!="false""#.to_owned()];
         if !self.route.is_empty() {
             matchers.push(equals("span_name", &self.route));
         }
@@ -84,7 +84,20 @@ impl Indicator {
     }
 }
 
+/// Selects a service in all its namespaces, as a search does.
+///
+/// The label `service` becomes `cart.prod` as soon as a second namespace has a `cart`, which must not end an SLO of `cart`.
+/// A service whose own name is `cart.api` has that name in `service_name` too.
+fn service_matchers(service: &str) -> String {
+    let name = regex::escape(service);
+    format!("service=~{}, service_name!~{}", quoted(&format!(r"{name}(\..+)?")), quoted(&format!(r"{name}\..+")))
+}
+
 /// Writes a label matcher. The value has no control characters.
 pub(super) fn equals(label: &str, value: &str) -> String {
-    format!(r#"{label}="{}""#, value.replace('\\', r"\\").replace('"', r#"\""#))
+    format!("{label}={}", quoted(value))
+}
+
+fn quoted(text: &str) -> String {
+    format!(r#""{}""#, text.replace('\\', r"\\").replace('"', r#"\""#))
 }

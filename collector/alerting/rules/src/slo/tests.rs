@@ -218,3 +218,23 @@ fn an_invalid_slo_is_refused_and_a_valid_one_is_named_after_its_requests() {
     assert_eq!([named.objective(), named.error_budget()], [99.9999, 0.000_001]);
     assert_eq!(slo(None).name(), "shop-availability");
 }
+
+#[test]
+fn an_slo_covers_its_service_in_every_namespace_and_no_service_with_a_longer_name() {
+    let store = TestStore::new(MINUTE_MS);
+    let senders = [
+        ("service=shop", 1.0),
+        ("service=shop.prod", 10.0),
+        ("service=shop.api service_name=shop.api", 100.0),
+        ("service=shop.api.prod service_name=shop.api", 1_000.0),
+        ("service=shopping", 10_000.0),
+    ];
+    for (labels, requests) in senders {
+        load_counter(&store, labels, 0, 1, requests);
+    }
+    for (service, want) in [("shop", 11.0), ("shop.prod", 10.0), ("shop.api", 1_100.0)] {
+        let indicator = Indicator { service: service.to_owned(), ..Indicator::default() };
+        let slo = Slo::new(SloConfig { indicator, ..config(None) }).unwrap();
+        assert_eq!(budget(&slo, &store, HOUR_MS).map(|budget| budget.counts.requests), Some(want), "{service}");
+    }
+}

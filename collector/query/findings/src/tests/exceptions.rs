@@ -164,3 +164,137 @@ fn exceptions_that_only_the_span_of_a_handler_records_are_named_and_told_apart()
         [["shop: TimeoutError — 100% errors in GET /pay"], ["shop: RangeError — 100% errors in GET /pay"]]
     );
 }
+
+/// The headlines at a second, after a decision about the group that is thrown in `function`.
+fn headlines_after(scene: &Scene, function: &str, decision: Decision, decided: i64, second: i64) -> Vec<String> {
+    let all = groups(scene);
+    let group = all.iter().find(|group| group.title().contains(function)).unwrap();
+    let (by, service, title) = Default::default();
+    let triage = [Triage { group: group.id, decision, time: scene.time(decided), by, service, title }];
+    let sources = FindingsSources { triage: &triage, ..FindingsSources::new(&scene.logs, &scene.spans) };
+    let range = TimeRange { start: scene.time(second - 15 * 60), end: scene.time(second) };
+    let result = findings(sources, &FindingsRequest { range, limit: 10 }, &unlimited_guard()).unwrap();
+    scene.check_numbers(&result);
+    let found = result.incidents.iter().flat_map(|incident| result.findings(incident));
+    found.map(|finding| finding.headline()).collect()
+}
+
+fn resolution(old_versions: &[&str], returned: Option<Timestamp>) -> Decision {
+    Decision::Resolved { old_versions: old_versions.iter().map(|version| Box::from(*version)).collect(), returned }
+}
+
+const IS_BACK: &str = "shop: resolved exception is back: Missing in price (views.py)";
+
+/// An exception in the first ten minutes, and again at these seconds. The version changes at second 1,900.
+fn with_returns(seconds: &[i64], report: fn(Record, &str) -> Vec<Record>) -> Scene {
+    Scene::new(ENDS, |second| {
+        let span = request("shop", "GET /", 9);
+        let throws = (second < 600 && second % 20 == 0) || seconds.contains(&second);
+        let records = if throws { report(span, &traceback("price", 7 + second / 600)) } else { vec![span] };
+        records.into_iter().map(|record| with_version(if second < 1_900 { "1" } else { "2" }, record)).collect()
+    })
+}
+
+#[test]
+fn one_occurrence_of_a_resolved_exception_is_a_finding_whoever_reports_it() {
+    let reports: [fn(Record, &str) -> Vec<Record>; 3] = [
+        |span, stack| vec![span, logged("Missing", stack)],
+        |span, stack| vec![thrown(span, "Missing", stack)],
+        |span, stack| vec![thrown(span, "Missing", stack), logged("Missing", stack)],
+    ];
+    for report in reports {
+        let scene = with_returns(&[ENDS - 40], report);
+        scene.check_calm();
+        assert_eq!(headlines_after(&scene, "price", resolution(&[], None), 700, ENDS), [IS_BACK]);
+        assert_eq!(headlines_after(&scene, "price", resolution(&[], None), ENDS - 20, ENDS), [""; 0]);
+        // Its return was reported long ago, so it is unresolved like any other.
+        let reported = resolution(&[], Some(scene.time(580)));
+        assert_eq!(headlines_after(&scene, "price", reported, 500, ENDS), [""; 0]);
+    }
+}
+
+#[test]
+fn a_fix_that_is_not_deployed_yet_fails_only_in_a_new_version() {
+    let report = |span, stack: &str| vec![span, logged("Missing", stack)];
+    let in_old_version = with_returns(&[1_800, 1_890], report);
+    assert_eq!(headlines_after(&in_old_version, "price", resolution(&["1"], None), 700, ENDS), [""; 0]);
+    let in_new_version = with_returns(&[1_800, ENDS - 40], report);
+    assert_eq!(headlines_after(&in_new_version, "price", resolution(&["1"], None), 700, ENDS), [IS_BACK]);
+}
+
+#[test]
+fn a_flood_of_a_resolved_exception_is_one_finding() {
+    let flood: Vec<i64> = (ENDS - 200..ENDS).collect();
+    let scene = with_returns(&flood, |span, stack| vec![span, logged("Missing", stack)]);
+    assert_eq!(headlines_after(&scene, "price", resolution(&[], None), 700, ENDS), [IS_BACK]);
+}
+
+#[test]
+fn an_ignored_exception_is_no_finding_until_that_expires_and_hides_no_other() {
+    let is_new = |second: i64| second >= BEGINS && second % 3 == 0;
+    let scene = Scene::new(ENDS, |second| {
+        let noise = is_new(second).then(|| logged("Missing", &traceback("price", 7)));
+        let other = is_new(second + 1).then(|| line("shop", 1, 17, "disk is full"));
+        [request("shop", "GET /", 9)].into_iter().chain(noise).chain(other).collect()
+    });
+    let ignored = headlines_after(&scene, "price", Decision::Ignored { until: None }, 0, ENDS);
+    assert_eq!(ignored, ["shop: new error: disk is full"]);
+    let expired = headlines_after(&scene, "price", Decision::Ignored { until: Some(scene.time(60)) }, 0, ENDS);
+    assert_eq!(expired.len(), 2, "{expired:?}");
+}
+
+#[test]
+fn the_id_of_a_group_is_the_one_that_decisions_are_stored_by() {
+    let scene = Scene::new(1, |_| vec![logged("orm.Missing", &traceback("price", 7))]);
+    assert_eq!(format!("{:016x}", groups(&scene)[0].id), "b4f599ded2a754d3");
+}
+
+/// The same decision about all groups of a scene.
+fn decide_all(scene: &Scene, decision: &Decision, second: i64) -> Vec<Triage> {
+    let decide = |group: ExceptionGroup| {
+        let (by, service, title) = Default::default();
+        Triage { group: group.id, decision: decision.clone(), time: scene.time(second), by, service, title }
+    };
+    groups(scene).into_iter().map(decide).collect()
+}
+
+/// The incidents after a watcher has looked at these seconds.
+fn watch(scene: &Scene, triage: &[Triage], seconds: &[i64]) -> Vec<TrackedIncident> {
+    let mut watcher = Watcher::default();
+    let mut tracked = Vec::new();
+    for &second in seconds {
+        let sources = FindingsSources::new(&scene.logs, &scene.spans);
+        let sources = FindingsSources { triage, tracked: &tracked, watch: Some(Watch { is_live: true }), ..sources };
+        let range = TimeRange { start: scene.time(second - 15 * 60), end: scene.time(second) };
+        let result = findings(sources, &FindingsRequest { range, limit: 10 }, &unlimited_guard()).unwrap();
+        tracked = watcher.advance(&tracked, &result, scene.time(second));
+    }
+    tracked
+}
+
+#[test]
+fn a_return_opens_an_incident_even_if_the_watcher_looks_minutes_later() {
+    let scene = with_returns(&[ENDS - 600], |span, stack| vec![span, logged("Missing", stack)]);
+    let tracked = watch(&scene, &decide_all(&scene, &resolution(&[], None), 700), &[ENDS - 200, ENDS]);
+    let headlines: Vec<String> = tracked.iter().map(|incident| incident.findings[0].headline()).collect();
+    assert_eq!(headlines, [IS_BACK]);
+}
+
+#[test]
+fn ignored_exceptions_that_share_a_line_open_no_incident() {
+    let scene = Scene::new(ENDS, |second| {
+        let function = if second % 2 == 0 { "price" } else { "review" };
+        let noise = (second >= BEGINS).then(|| logged("Missing", &traceback(function, 7)));
+        [request("shop", "GET /", 9)].into_iter().chain(noise).collect()
+    });
+    let looks = [ENDS - 20, ENDS];
+    assert_eq!(watch(&scene, &[], &looks).len(), 1);
+    assert_eq!(watch(&scene, &decide_all(&scene, &Decision::Ignored { until: None }, 0), &looks), []);
+}
+
+#[test]
+fn an_exception_that_returned_long_ago_can_be_new_again() {
+    let scene = with_new_position(|span, stack| vec![span, logged("Missing", stack)]);
+    let headlines = headlines_after(&scene, "review", resolution(&[], Some(scene.time(-900))), -1_000, ENDS);
+    assert!(matches!(&headlines[..], [only] if only.contains("new error: Missing in review")), "{headlines:?}");
+}

@@ -11,6 +11,7 @@ use record_store::Snapshot;
 use request::FindingsRequest;
 use result::FindingsResult;
 use sources::FindingsSources;
+use std::collections::BTreeSet;
 use testkit::faulty_disk::FaultyDisk;
 
 pub(super) const SECOND: i64 = 1_000 * MILLISECOND;
@@ -162,6 +163,9 @@ impl Scene {
 
     #[track_caller]
     pub(super) fn check_numbers(&self, result: &FindingsResult) {
+        for finding in result.incidents.iter().flat_map(|incident| result.findings(incident)) {
+            check_translation(&finding);
+        }
         for fault in &result.faults {
             for (stats, range) in [(fault.during, fault.counted), (fault.before, fault.baseline)] {
                 let all = matches(&self.spans, &fault.all_query, range);
@@ -183,11 +187,30 @@ impl Scene {
             }
         }
         for pattern in &result.patterns {
-            let counts = [pattern.counted, pattern.baseline]
-                .map(|range| matches(&self.logs, &pattern.query, range).len() as u64);
+            let snapshot = FindingsSources::new(&self.logs, &self.spans).snapshot_of(pattern.source);
+            let counts =
+                [pattern.counted, pattern.baseline].map(|range| matches(snapshot, &pattern.query, range).len() as u64);
             assert_eq!([pattern.records, pattern.before], counts, "{pattern:#?}");
         }
     }
+}
+
+/// The Korean headline of every finding of every test must have the figures of the English one.
+#[track_caller]
+fn check_translation(finding: &Finding) {
+    let figures = |text: &str| -> BTreeSet<String> {
+        text.split(|letter: char| !letter.is_ascii_digit())
+            .filter(|digits| !digits.is_empty())
+            .map(str::to_owned)
+            .collect()
+    };
+    let english = finding.headline();
+    let korean = finding.korean_headline();
+    // English spells out "once", "a minute" and "two minutes".
+    let mut added = &figures(&korean) - &figures(&english);
+    added.retain(|figure| figure != "1" && figure != "2");
+    assert!(figures(&english).is_subset(&figures(&korean)) && added.is_empty(), "{english}\n{korean}");
+    assert!(korean.contains(|letter| ('가'..='힣').contains(&letter)), "{korean}");
 }
 
 /// The records that a search finds.

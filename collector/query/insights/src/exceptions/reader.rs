@@ -14,9 +14,11 @@ use model::{AddedAttribute, Level, ServiceId, Severity, Signal, SpanStatus, Trac
 use record_store::CheckedColumns;
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashMap, HashSet};
-use std::hash::{BuildHasher, DefaultHasher, Hash, Hasher};
+use std::hash::{BuildHasher, Hash, Hasher};
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use text_index::Splitter;
+use xxhash_rust::xxh3::Xxh3Default;
 
 /// The attributes of an exception, in a log record and in a span's event.
 pub(super) const KEYS: [&str; 3] = ["exception.type", "exception.message", "exception.stacktrace"];
@@ -60,8 +62,8 @@ pub(super) struct Tally {
     /// A hash of each stack trace whose frames were added, which is quicker to compute than they are.
     known_stacks: HashSet<u64, TextHash>,
     pub(super) reports: Vec<Report>,
-    /// Each with the time of its first report.
-    pub(super) versions: HashMap<Box<str>, i64, TextHash>,
+    /// Each with the times of its first and its last report.
+    pub(super) versions: HashMap<Box<str>, RangeInclusive<i64>, TextHash>,
     /// The names of the failed spans that it was recorded on.
     pub(super) failed_operations: BTreeSet<Box<str>>,
     /// It was logged as an error.
@@ -83,8 +85,8 @@ impl Tally {
         }
         self.wrappers.extend(other.wrappers);
         self.reports.extend(other.reports);
-        for (version, time) in other.versions {
-            self.versions.entry(version).and_modify(|first| *first = time.min(*first)).or_insert(time);
+        for (version, times) in other.versions {
+            self.versions.entry(version).and_modify(|known| widen(known, &times)).or_insert(times);
         }
         self.failed_operations.extend(other.failed_operations);
         self.is_logged_error |= other.is_logged_error;
@@ -297,9 +299,11 @@ impl Reader {
         }
         if let Some(version) = stream.resource_text(VERSION_FIELD).map(|version| cut(version, NAME_BYTES_MAX)) {
             let earliest = reports.iter().fold(time, |earliest, (time, _)| earliest.min(*time));
+            let latest = reports.iter().fold(time, |latest, (time, _)| latest.max(*time));
+            let times = earliest..=latest;
             match tally.versions.get_mut(version) {
-                Some(first) => *first = earliest.min(*first),
-                None => held.take(ENTRY_BYTES).map(|()| _ = tally.versions.insert(version.into(), earliest))?,
+                Some(known) => widen(known, &times),
+                None => held.take(ENTRY_BYTES).map(|()| _ = tally.versions.insert(version.into(), times))?,
             }
         }
         held.take((2 * size_of::<Report>() * reports.len()) as u64)?;
@@ -343,11 +347,23 @@ fn build_example(
     }
 }
 
+fn widen(times: &mut RangeInclusive<i64>, other: &RangeInclusive<i64>) {
+    *times = *times.start().min(other.start())..=*times.end().max(other.end());
+}
+
 /// Loggers write a type without its module, and tracers with it.
+///
+/// Decisions about groups are stored by this id, so it must not depend on the build. docs/formats/exception-states.md defines it.
 fn group_id(service: &ServiceId, kind: &str, frame: Option<&Frame<&str>>, shape: &str) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    (service, short_type(kind), frame.map(Frame::location), shape).hash(&mut hasher);
-    hasher.finish()
+    let (function, file, line) = frame.map(Frame::location).unwrap_or_default();
+    let texts = [&service.name, &service.namespace, &service.k8s_namespace, short_type(kind), function, file, shape];
+    let mut hasher = Xxh3Default::new();
+    for text in texts {
+        hasher.update(text.as_bytes());
+        hasher.update(&[0xff]);
+    }
+    hasher.update(&line.unwrap_or(0).to_le_bytes());
+    hasher.digest()
 }
 
 /// The time and the escaped [`KEYS`] of each exception in the text form of a span's events.

@@ -509,6 +509,8 @@ impl Table {
             ("is_request", if is_request { "" } else { "false" }),
             ("k8s_namespace_name", &*service.id.k8s_namespace),
             ("service", &service.label),
+            // This tells a service that is named `cart.api` from the service `cart` in the namespace `api`.
+            ("service_name", if service.id.name.contains('.') { cut(&service.id.name, LABEL_BYTES_MAX) } else { "" }),
             ("service_namespace", &service.id.namespace),
             ("span_kind", kind),
             ("span_name", name),

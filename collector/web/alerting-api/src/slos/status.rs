@@ -46,6 +46,8 @@ pub(super) fn list(
         })),
         Err(error) => problems.push(error.into_parts().1),
     }
+    // The thread that evaluates the saved SLOs rests while the file of saved rules is damaged.
+    problems.extend(book.saved.for_tenant(tenant).err().map(|error| error.into_parts().1));
     selected.retain(|(slo, _)| is_selected(ctx, slo, service));
     let mut statuses: Vec<SloStatus> = with_reader(ctx, book, tenant, |reader| {
         problems.extend(reader.gap.clone());
@@ -72,7 +74,12 @@ fn is_selected(ctx: &QueryContext<'_>, slo: &Slo, service: Option<&str>) -> bool
     let selected_environment = ctx.state.environment.as_ref();
     let is_in_environment =
         indicator.environment.is_empty() || selected_environment.is_none_or(|name| *name.0 == *indicator.environment);
-    is_in_environment && service.is_none_or(|service| service == indicator.service)
+    is_in_environment && service.is_none_or(|service| covers(&indicator.service, service))
+}
+
+/// Whether an SLO of `own` is about this service, whose name may end with its namespace.
+fn covers(own: &str, service: &str) -> bool {
+    service.strip_prefix(own).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
 }
 
 fn with_reader<T>(

@@ -44,7 +44,12 @@ fn every_query_that_needs_a_credential_may_be_answered_with_401() {
                     && ["/api/v1/views", "/api/v1/metrics/delete", "/api/v1/rules/check"].contains(&path.as_str()));
             let has_body = has_body || (method == "post" && (path.contains("/silences/") || path.contains("/saved/")));
             let has_body = has_body || ["/api/v1/gate/flagger", "/api/v1/diff", "/api/mcp"].contains(&path.as_str());
-            let has_body = has_body || ["/api/v1/findings/close", "/api/v1/ingest/preview"].contains(&path.as_str());
+            let has_body = has_body || path == "/api/v1/ingest/preview";
+            let has_body =
+                has_body || path.starts_with("/api/v1/incidents/") || path.starts_with("/api/v1/exceptions/");
+            let has_body =
+                has_body || ["/api/v1/alerts/test", "/api/v1/slos/add", "/api/v1/slos/remove"].contains(&path.as_str());
+            let has_body = has_body || (method == "post" && path.starts_with("/api/v1/dashboards/"));
             assert_eq!(responses.contains_key("413"), has_body, "{method} {path}");
         }
     }

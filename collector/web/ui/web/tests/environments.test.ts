@@ -47,10 +47,9 @@ test('production is selected before any figure is requested, and staging fails o
 
   const selector = page.getByLabel('Environment');
   await selector.selectOption('staging');
-  await page.locator('.finding h1', { hasText: /^api: .*errors in GET \/books/ }).waitFor();
-  await page.locator('.rail li > b').waitFor();
+  await page.locator('.incidents tbody', { hasText: /api.*errors in GET \/books/ }).waitFor();
   await selector.selectOption({ label: 'All environments' });
-  await page.locator('.finding h1', { hasText: 'api (staging): ' }).waitFor();
+  await page.locator('.incidents tbody', { hasText: 'api (staging)' }).waitFor();
   expect(await accessibility(page)).toEqual([]);
   await selector.selectOption('production');
   await page.getByText('No incidents in this range').waitFor();

@@ -28,7 +28,7 @@ async function linkTo(file: string): Promise<URL> {
 
 test('a saved incident shows the same finding, also years later', async () => {
   const { page } = await open(browser, '/ui/services');
-  await page.getByRole('link', { name: 'View incident' }).first().click();
+  await page.locator('.incidents td.headline a').first().click();
   await page.getByRole('button', { name: 'Save as file' }).click();
   const finding = await page.locator('.incident .finding').first().innerText();
   await page.getByLabel('Description').fill('orders fail');

@@ -51,7 +51,9 @@ const PAGES = [
       `/ui/metrics?since=15m&q=${encodeURIComponent('sum by (method) (rate(shop_orders_total{job="payment"}[5m]))')}`,
     there: '.builder select',
   },
+  { name: 'no-dashboards', path: () => '/ui/dashboards', there: '.dashboard-list .remark' },
   { name: 'no-alerts', path: () => '/ui/alerts', there: '.alerts pre' },
+  { name: 'no-slos', path: () => '/ui/slos?add=1', there: '.slo-form' },
   { name: 'ingest', path: () => '/ui/ingest', there: '.ledger tbody tr' },
   { name: 'welcome', path: () => '/ui/welcome?from=Node.js', there: '.send pre' },
 ];
@@ -278,14 +280,16 @@ test('a trace shows where it failed; only errors and a search find the way', asy
 
 test('the services page names the fault, the deployment before it and who passes it on', async () => {
   const { page, context } = await open(browser, '/ui/services?since=15m');
-  await page.locator('.finding h1').waitFor();
-  expect(await page.locator('.finding h1').innerText()).toMatch(
-    /^payment: \w+: .+ — \d\d(?:\.\d)?% errors in calls to cards\.acme\.internal (?:since|from)/,
+  const row = page.locator('.incidents tbody').first();
+  expect(await row.locator('.suspect').innerText()).toBe('payment');
+  expect(await row.locator('.headline a').innerText()).toMatch(
+    /^\w+: .+ — \d\d(?:\.\d)?% errors in calls to cards\.acme\.internal$/,
   );
-  expect(await page.locator('.finding p').innerText()).toMatch(
-    /^2[0-9.]+ s after version 2\.14\.0 was deployed, also affects /,
+  expect(await row.locator('.headline span').innerText()).toMatch(
+    /2[0-9.]+ s after version 2\.14\.0 was deployed, also affects /,
   );
-  await page.locator('.finding h1 a').click();
+  expect(await row.locator('.start').innerText()).toMatch(/\d\d:\d\d$/);
+  await row.locator('.headline a').click();
   await page.getByRole('link', { name: 'All traces' }).click();
   await page.locator('.found li.e').first().waitFor();
   await context.close();

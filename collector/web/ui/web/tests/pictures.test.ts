@@ -58,7 +58,7 @@ async function picture(
 
 test('the finding on top of the services', async () => {
   await picture('services', `/ui/services?${await incident()}`, 860, async (page) => {
-    await page.locator('.finding h1').waitFor();
+    await page.locator('.incidents tbody').first().waitFor();
     await page.locator('.services tbody tr').first().waitFor();
   });
 });

@@ -23,7 +23,7 @@ const FORMATS: [&str; 12] = [
 
 fn ready(name: &str) -> (ChatFormat, ChatBody) {
     let format = serde_json::from_value(json!(name)).unwrap();
-    (format, ChatBody::Ready { format, chat_id: "-1".to_owned() })
+    (format, ChatBody::Ready { format, chat_id: "-1".to_owned(), locale: crate::Locale::default() })
 }
 
 fn templated(text: &str) -> ChatBody {
@@ -161,4 +161,17 @@ fn an_incident_that_was_sent_again_is_listed_once_and_early() {
     }
     let body = templated(r#""{{ range .Alerts }}{{ .Labels.incident }}{{ .Labels.escalation }}{{ end }}""#);
     assert_eq!(body.render(&alerts, URL).unwrap(), r#""c0a2b0""#);
+}
+
+#[test]
+fn a_korean_message_has_korean_words_and_local_times() {
+    let locale = crate::Locale { language: crate::Language::Korean, zone: model::Zone::parse("Asia/Seoul") };
+    let body = ChatBody::Ready { format: ChatFormat::Jandi, chat_id: String::new(), locale };
+    let mut alert = alert("cart");
+    alert.fired_ms = Some(60_000);
+    alert.link = Some("https://o.example/ui/incidents".to_owned());
+    let message: Value = serde_json::from_str(&body.render(&[alert], URL).unwrap()).unwrap();
+    let line =
+        "🔴 cart is down · 1970-01-01 09:01:00 (Asia/Seoul)부터 · job=cart [열기](https://o.example/ui/incidents)";
+    assert_eq!(message["body"], format!("Down: 발생 1건\n{line}"));
 }

@@ -161,3 +161,21 @@ fn the_sample_of_the_notification_log_opens() {
     let notice = Notice { is_resolved: true, sent_ms: 120_000 };
     assert_eq!(log::decode(&bytes.unwrap()), Some([(7, vec![((9, 60_000), notice)])].into()));
 }
+
+#[test]
+fn an_acknowledged_incident_brings_no_reminder_until_that_is_withdrawn() {
+    let mut unsent = routed(hourly());
+    let mut heard = Vec::new();
+    let start = Instant::now();
+    for minute in 1..300 {
+        let labels = crate::silences::tests::labels("alertname=Incident job=a");
+        let mut alert = Alert::raised(labels, 0, i64::from(minute) * 60_000);
+        if (70..250).contains(&minute) {
+            alert.annotations.push(("acknowledged".to_owned(), "mina".to_owned()));
+        }
+        let batch = AlertBatch { alerts: vec![alert], validity: 4 * MINUTE, external_url: String::new() };
+        unsent.add(&batch, start + MINUTE * minute);
+        deliver(&mut unsent, minute, start, &mut heard);
+    }
+    assert_eq!(heard.join(" "), "1+a 61+a 250+a");
+}

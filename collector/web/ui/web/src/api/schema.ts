@@ -256,6 +256,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/alerts/test": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Sends a test notification
+         * @description The alert `TestNotification` bypasses silences and `match`, and resolves by itself. A receiver can be tested once in ten seconds.
+         */
+        post: operations["send_test_notification"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/backup": {
         parameters: {
             query?: never;
@@ -434,6 +454,145 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/dashboards": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The dashboards of the caller's tenant */
+        get: operations["list_dashboards"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/dashboards/apply": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Creates or replaces a dashboard from its YAML */
+        post: operations["apply_dashboard"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/dashboards/change": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Changes a dashboard or one of its panels */
+        post: operations["change_dashboard"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/dashboards/copy": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Copies a dashboard */
+        post: operations["copy_dashboard"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/dashboards/export": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** A dashboard as YAML, or for Grafana */
+        get: operations["export_dashboard"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/dashboards/pin": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Adds a panel to a new or existing dashboard
+         * @description Every change of a dashboard is durable before the response is sent.
+         */
+        post: operations["pin_panel"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/dashboards/remove": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Deletes a dashboard */
+        post: operations["delete_dashboard"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/dashboards/show": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** A dashboard with its panels */
+        get: operations["show_dashboard"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/diff": {
         parameters: {
             query?: never;
@@ -508,6 +667,63 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/exceptions/ignore": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Ignores a group of exceptions
+         * @description It is still stored and counted, but gives no finding. Requests that it makes fail still do.
+         */
+        post: operations["ignore_exception"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/exceptions/reopen": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Withdraws the decision about a group of exceptions */
+        post: operations["reopen_exception"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/exceptions/resolve": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Marks a group of exceptions as resolved
+         * @description Its next occurrence is a finding, and opens an incident.
+         */
+        post: operations["resolve_exception"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/findings": {
         parameters: {
             query?: never;
@@ -522,26 +738,6 @@ export interface paths {
         get: operations["list_findings"];
         put?: never;
         post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/api/v1/findings/close": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Closes an open incident
-         * @description Use this when a change is intended, such as a service that was shut down. Receivers get its resolution.
-         */
-        post: operations["close_incident"];
         delete?: never;
         options?: never;
         head?: never;
@@ -659,6 +855,120 @@ export interface paths {
         get: operations["export_incident"];
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/incidents": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Open incidents, and the history of ended ones
+         * @description These are the incidents that receivers are told of. They are kept for 400 days, whatever the retention of telemetry. `/api/v1/findings` also finds trouble in imported data, and trouble that is minor.
+         */
+        get: operations["list_incidents"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/incidents/acknowledge": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Acknowledges an open incident
+         * @description Chats and webhooks get no more reminders of it. The acknowledgement ends if the incident gets worse.
+         */
+        post: operations["acknowledge_incident"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/incidents/close": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Closes an open incident
+         * @description Use this when a change is intended, such as a service that was shut down. Receivers get its resolution.
+         */
+        post: operations["close_incident"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/incidents/delete": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Deletes an ended incident from the history
+         * @description Use this when its messages or notes hold data that must not be kept.
+         */
+        post: operations["delete_incident"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/incidents/note": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Adds a note to an incident, open or ended */
+        post: operations["add_incident_note"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/incidents/unacknowledge": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Withdraws the acknowledgement of an incident */
+        post: operations["unacknowledge_incident"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1456,10 +1766,27 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Saves a search as an alerting rule
+         * Saves a query with a threshold as an alerting rule
          * @description The rule is durable before the response is sent, and is evaluated from then on.
          */
         post: operations["save_rule"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/rules/saved/preview": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Validates a rule without saving it */
+        post: operations["preview_saved_rule"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1533,6 +1860,26 @@ export interface paths {
         };
         /** The service graph */
         get: operations["get_service_graph"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/services/runtime": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * The instances of a service, and their runtimes
+         * @description Requests, heap, garbage collection, threads and connection pools, by instance and over time.
+         */
+        get: operations["get_service_runtime"];
         put?: never;
         post?: never;
         delete?: never;
@@ -1644,7 +1991,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** The active silences of the caller's tenant */
+        /** The active and scheduled silences of the caller's tenant */
         get: operations["list_silences"];
         put?: never;
         post?: never;
@@ -1685,6 +2032,97 @@ export interface paths {
         put?: never;
         /** Ends a silence now */
         post: operations["end_silence"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/slos": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * The SLOs of the caller's tenant, with their error budgets
+         * @description A request for one environment leaves out the SLOs of other environments.
+         */
+        get: operations["list_slos"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/slos/add": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Saves an SLO
+         * @description The SLO is durable before the response is sent, and its rules are evaluated from then on.
+         */
+        post: operations["save_slo"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/slos/budget": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The error budget of an SLO over time */
+        get: operations["get_slo_budget"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/slos/remove": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Removes a saved SLO */
+        post: operations["remove_slo"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/slos/rules": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The rules of the SLOs, as a rule file */
+        get: operations["get_slo_rules"];
+        put?: never;
+        post?: never;
         delete?: never;
         options?: never;
         head?: never;
@@ -3000,6 +3438,8 @@ export interface components {
              */
             alerts: number;
             id: string;
+            /** @description The first period in which it applies. */
+            period: components["schemas"]["SilencePeriod"];
             /** Format: date-time */
             until: string;
         };
@@ -3106,6 +3546,13 @@ export interface components {
         AnyRecord: components["schemas"]["Record"] | components["schemas"]["Span"];
         /** @description Any value. Bytes are base64; numbers that JSON lacks are `"NaN"`, `"Infinity"` and `"-Infinity"`. */
         AnyValue: unknown;
+        AppliedDashboard: {
+            name: string;
+            outcome: components["schemas"]["ApplyOutcome"];
+            revision: string;
+        };
+        /** @enum {string} */
+        ApplyOutcome: "created" | "replaced" | "unchanged";
         Backup: {
             /**
              * Format: uint64
@@ -3328,6 +3775,54 @@ export interface components {
          * @enum {string|null}
          */
         CutShortReason: "replaying" | "damaged" | "unreachable" | "memory" | "deadline" | "missing" | null;
+        /** @description A named page of charts and tables, which share one time range and one environment. */
+        Dashboard: {
+            /** @description The environment that it opens with. If empty, the reader's selection stays. */
+            environment: string;
+            /** @description Unique within the tenant. */
+            name: string;
+            /** @description From left to right, and then from top to bottom. */
+            panels: components["schemas"]["Panel"][];
+            /** @description The time range that it opens with, such as `6h`. */
+            since: string;
+        };
+        DashboardExport: {
+            /** @description What Grafana cannot show, or shows differently. */
+            notes: components["schemas"]["PanelNote"][];
+            /** @description The content of the file: YAML, or Grafana's JSON. */
+            text: string;
+        };
+        DashboardList: {
+            /** @description Sorted by name. */
+            dashboards: components["schemas"]["DashboardSummary"][];
+            /** @description Errors in provisioned files, and other reasons why a dashboard is missing or outdated. */
+            problems: string[];
+        };
+        DashboardName: {
+            /** @description The name of the dashboard. */
+            name: string;
+        };
+        DashboardSummary: {
+            /**
+             * Format: date-time
+             * @description `null` if it is provisioned.
+             */
+            changed_at: string | null;
+            /** @description Who changed it last; empty if it is provisioned, or where callers have no credentials. */
+            changed_by: string;
+            environment: string;
+            /** @description The file that provisions it, which makes it read-only; `null` if it was saved through the API. */
+            file: string | null;
+            name: string;
+            /**
+             * Format: uint
+             * @description The number of its panels.
+             */
+            panels: number;
+            /** @description Changes whenever the dashboard does. */
+            revision: string;
+            since: string;
+        };
         DeleteAnswer: {
             cut_short: components["schemas"]["CutShortReason"];
             /**
@@ -3484,6 +3979,42 @@ export interface components {
             /** @description A suggested correction. */
             suggestion?: string;
         };
+        ExceptionCounts: {
+            /** Format: uint */
+            ignored: number;
+            /** Format: uint */
+            open: number;
+            /** Format: uint */
+            resolved: number;
+            /** Format: uint */
+            returned: number;
+        };
+        /** @description What a person has decided about a group. */
+        ExceptionDecision: {
+            /** @description Empty if the author gave no name. */
+            by: string;
+            /** @description The id of the group. */
+            id: string;
+            /** @description The versions that may still throw a resolved exception. */
+            old_versions: string[];
+            service: string;
+            /**
+             * @description A group has `returned` if it has occurred after it was resolved.
+             * @enum {string}
+             */
+            state: "returned" | "resolved" | "ignored";
+            /**
+             * Format: date-time
+             * @description When it was resolved or ignored.
+             */
+            time: string;
+            title: string;
+            /**
+             * Format: date-time
+             * @description When it stops being ignored; null for never.
+             */
+            until: string | null;
+        };
         /** @description The newest occurrence that has a trace, or else the newest. */
         ExceptionExample: {
             message: string;
@@ -3501,6 +4032,11 @@ export interface components {
              * @description Occurrences in the range. Reports in one trace that are at most a second apart count once.
              */
             count: number;
+            /**
+             * @description Null unless the group is resolved or ignored, or has returned.
+             * @default null
+             */
+            decision: components["schemas"]["ExceptionDecision"] | null;
             example: components["schemas"]["ExceptionExample"];
             /**
              * Format: date-time
@@ -3509,7 +4045,7 @@ export interface components {
             first_seen: string;
             /** @description Null without a stack trace. Such exceptions are grouped by the fixed words of their messages. */
             frame: components["schemas"]["StackFrame"] | null;
-            /** @description Equal in all responses of one version. */
+            /** @description Equal in all responses. */
             id: string;
             /** @description It began in the range, after a time without it that is too long to be chance. */
             is_new: boolean;
@@ -3529,10 +4065,32 @@ export interface components {
             /** @description The values of `service.version`, in the order in which they first threw it. */
             versions: string[];
         };
+        /** @description Names a group of exceptions. */
+        ExceptionId: {
+            id: string;
+        };
         Exceptions: {
+            /**
+             * @description With `state=resolved` or `state=ignored`: the groups in that state that did not occur in the range, the latest first.
+             * @default []
+             */
+            absent: components["schemas"]["ExceptionDecision"][];
+            /**
+             * @description How many groups of the range are in each state, whichever `state` was asked for.
+             * @default {
+             *       "ignored": 0,
+             *       "open": 0,
+             *       "resolved": 0,
+             *       "returned": 0
+             *     }
+             */
+            counts: components["schemas"]["ExceptionCounts"];
             cut_short: components["schemas"]["CutShortReason"];
             explain?: components["schemas"]["Explanation"];
-            /** @description The most frequent first. New groups are listed even beyond `limit`, up to as many again. */
+            /**
+             * @description Those that have returned, and then the most frequent first. New groups are listed even beyond `limit`, up to as many
+             *     again.
+             */
             groups: components["schemas"]["ExceptionGroup"][];
             /**
              * Format: double
@@ -3544,8 +4102,18 @@ export interface components {
              * @description The start of the time that was read, which is before the range if there is older data.
              */
             known_from: string;
+            /**
+             * @description Whether the caller has the scope `alerts`, which a decision needs.
+             * @default false
+             */
+            may_change: boolean;
             /** @description The collectors whose data may be missing. Absent when there are none. */
             missing?: components["schemas"]["MissingCollector"][];
+            /**
+             * @description Why no group has a decision, if their file is unreadable.
+             * @default null
+             */
+            problem: string | null;
             range: components["schemas"]["Range"];
             /**
              * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
@@ -3561,7 +4129,7 @@ export interface components {
             took_ms: number;
             /**
              * Format: uint
-             * @description The number of all groups.
+             * @description The number of all groups that match.
              */
             total: number;
             /**
@@ -4203,9 +4771,46 @@ export interface components {
              */
             until: string | null;
         };
+        IncidentEvent: {
+            /** @description Empty if no person did it, or none gave a name. */
+            by: string;
+            /** @enum {string} */
+            kind: "opened" | "reopened" | "escalated" | "resolved" | "closed" | "acknowledged" | "unacknowledged" | "note";
+            /** @description The text of a note, or the severity with which the incident opened or escalated. */
+            text: string;
+            /** Format: date-time */
+            time: string;
+        };
         /** @description Names an incident. */
         IncidentId: {
             id: string;
+        };
+        IncidentList: {
+            /** @description The name under which the caller's changes are saved; `null` if it has no credentials. */
+            caller: string | null;
+            /** @description The open incidents, the worst first, and then the ended ones, the latest first. */
+            incidents: components["schemas"]["TrackedIncident"][];
+            /** @description Whether the caller has the scope `alerts`. */
+            may_change: boolean;
+            /**
+             * Format: uint
+             * @description How many of them are open.
+             */
+            open: number;
+            /** @description Unreadable files of incidents, each with a remedy. */
+            problems: string[];
+            /**
+             * Format: uint
+             * @description How many match, with those beyond `limit`.
+             */
+            total: number;
+        };
+        IncidentSilence: {
+            by: string;
+            id: string;
+            reason: string;
+            /** Format: date-time */
+            until: string;
         };
         /** @description The metadata of an incident file. */
         IncidentSummary: {
@@ -4779,6 +5384,8 @@ export interface components {
              * @default
              */
             incident: string;
+            /** @description Whether its level is below error. Older incident files lack it. */
+            is_warning?: boolean;
             /**
              * @description The pattern with the values that all its records share, and `…` for the rest. For exceptions it is their type and
              *     message, and for access logs their statuses and path.
@@ -4795,6 +5402,11 @@ export interface components {
              * @description Records in `counted`.
              */
             records: number;
+            /**
+             * @description Set for an exception that was resolved and has occurred again: the signal that `q` searches.
+             * @enum {string}
+             */
+            returned_in?: "logs" | "spans";
             service: string;
             shared: components["schemas"]["SharedAttribute"][];
             /** Format: date-time */
@@ -4885,6 +5497,79 @@ export interface components {
             /** Format: double */
             took_ms: number;
         };
+        /** @description One chart or table. */
+        Panel: {
+            /** @description The fields that `records` shows beside the message, or the column that the `chart` of a search draws. */
+            columns?: string[];
+            /**
+             * Format: uint8
+             * @description In rows.
+             * @default 1
+             */
+            height: number;
+            /** @description How the result is shown. */
+            kind: components["schemas"]["PanelKind"];
+            /** @description The language of its query. */
+            language: components["schemas"]["PanelLanguage"];
+            /** @description Precedes the name of each PromQL series. */
+            legend?: string;
+            /** @description The order of `traces`; newest by default. */
+            order?: components["schemas"]["PanelTraceOrder"];
+            /** @description Further PromQL queries on the same chart. */
+            overlays?: components["schemas"]["PanelOverlay"][];
+            /** @description Without a time range or an environment. */
+            query: string;
+            /** @description Its heading. */
+            title: string;
+            /** @description The unit of PromQL values. Without it, the name of the metric decides. */
+            unit?: components["schemas"]["PanelUnit"];
+            /**
+             * Format: uint8
+             * @description In twelfths of the page.
+             * @default 6
+             */
+            width: number;
+        };
+        /**
+         * @description Curves, a heatmap of a histogram or of span durations, matches over time, a table, log records, their patterns, or
+         *     traces.
+         * @enum {string}
+         */
+        PanelKind: "chart" | "heatmap" | "volume" | "table" | "records" | "patterns" | "traces";
+        /**
+         * @description PromQL, or a search of log records or of spans.
+         * @enum {string}
+         */
+        PanelLanguage: "promql" | "logs" | "spans";
+        PanelNote: {
+            /** @description If false, the export has a text with this note in the panel's place. */
+            is_translated: boolean;
+            message: string;
+            /** @description The title of the panel. */
+            panel: string;
+        };
+        /** @description A further PromQL query on a chart. */
+        PanelOverlay: {
+            /**
+             * @description For a limit that the other series may reach.
+             * @default false
+             */
+            dashed: boolean;
+            /** @description Precedes the name of each of its series. */
+            legend?: string;
+            /** @description In PromQL. */
+            query: string;
+        };
+        /**
+         * @description Which traces come first.
+         * @enum {string}
+         */
+        PanelTraceOrder: "newest" | "slowest";
+        /**
+         * @description The unit of a panel's values. A ratio runs from 0 to 1.
+         * @enum {string}
+         */
+        PanelUnit: "bytes" | "bytes_per_second" | "seconds" | "milliseconds" | "ratio" | "per_second" | "cores" | "count";
         PartCounts: {
             /**
              * Format: uint64
@@ -5565,6 +6250,14 @@ export interface components {
             /** @description Empty where callers have no credentials. */
             by: string;
         };
+        RulePreview: {
+            /** @description The `expr` or the `search` that would be evaluated. */
+            query: string;
+            /** @description The template of the alert's summary. */
+            summary: string;
+            /** @description The rule as a rule file, which `/api/v1/rules/check` can backtest. */
+            yaml: string;
+        };
         /** @description Present if the query is a search and not PromQL. */
         RuleSearch: {
             /** @enum {string} */
@@ -5614,6 +6307,58 @@ export interface components {
              * @description The even sample of them that the rules were tried on.
              */
             tried: number;
+        };
+        RuntimeAdvice: {
+            /**
+             * @description The `name` of the chart.
+             * @enum {string}
+             */
+            chart: "heap" | "gc_time" | "gc_count" | "threads" | "pool" | "memory";
+            /** @description Any of them is enough. They are for the service's language, or one for each language if that is unknown. */
+            options: components["schemas"]["RuntimeSource"][];
+        };
+        RuntimeChart: {
+            /** @description The limits of those lines. Equal ones are one line, whose `instance` is empty. */
+            limits: components["schemas"]["RuntimeLine"][];
+            /** @description The eight highest, in the order of their names. */
+            lines: components["schemas"]["RuntimeLine"][];
+            /** @enum {string} */
+            name: "heap" | "heap_after_gc" | "gc_time" | "gc_count" | "threads" | "workers" | "pool" | "pool_waiting" | "memory" | "cpu";
+            /**
+             * Format: uint
+             * @description How many lower lines are left out.
+             */
+            omitted: number;
+            /** @description The PromQL of the lines, for all instances of the service. */
+            q: string;
+            /** @description The same for the limits; empty without any. */
+            q_limit: string;
+            /** @enum {string} */
+            unit: "bytes" | "ratio" | "per_second" | "cores" | "count";
+        };
+        RuntimeLine: {
+            /** @description The `name` of an instance. */
+            instance: string;
+            /** @description The name of a connection pool; otherwise empty. */
+            pool: string;
+            values: (number | null)[];
+        };
+        RuntimeSource: {
+            /** @description It must be scraped. Otherwise it is sent by OTLP. */
+            is_scraped: boolean;
+            language: string;
+            /** @description Its name in PromQL. */
+            metric: string;
+            /** @description The agent or the library that sends it; empty if the language has no usual one. */
+            sender: string;
+        };
+        RuntimeUsage: {
+            /** Format: double */
+            limit: number | null;
+            /** Format: double */
+            used: number | null;
+            /** @description The use over time; empty if it is not measured. */
+            values: (number | null)[];
         };
         SavedRuleFile: {
             /** @description The receivers that would get the alert of a rule with this name and service. */
@@ -5722,6 +6467,8 @@ export interface components {
             p50_nano: number;
             /** Format: int64 */
             p95_nano: number;
+            /** Format: int64 */
+            p99_nano: number;
             /** Format: uint64 */
             requests: number;
             /**
@@ -5787,6 +6534,124 @@ export interface components {
             /** Format: double */
             took_ms: number;
         };
+        /**
+         * @description A pod, or a process with those that it has replaced. Its figures are the last ones in the range, and null if they are not
+         *     measured.
+         */
+        ServiceInstance: {
+            /**
+             * Format: double
+             * @description In cores.
+             */
+            cpu: number | null;
+            /** Format: uint64 */
+            errors: number;
+            /** Format: date-time */
+            first_time: string;
+            /**
+             * Format: double
+             * @description The share of the time in which garbage collection stops the program.
+             */
+            gc_time: number | null;
+            /** @description In bytes. It never includes the memory outside the heap. */
+            heap: components["schemas"]["RuntimeUsage"];
+            /** @description For the parameter `instance`. */
+            id: string;
+            is_running: boolean;
+            /** Format: date-time */
+            last_time: string;
+            /** @description In bytes, of its container or else of its process. */
+            memory: components["schemas"]["RuntimeUsage"];
+            /** @description The pod, or else the host with a port or process id, or else a short id. It is unique in the list. */
+            name: string;
+            /**
+             * Format: int64
+             * @description Percentiles are accurate to half a per cent, and null without requests.
+             */
+            p50_nano: number | null;
+            /** Format: int64 */
+            p95_nano: number | null;
+            /** Format: int64 */
+            p99_nano: number | null;
+            /** @description In connections, of its fullest pool. */
+            pool: components["schemas"]["RuntimeUsage"];
+            /**
+             * Format: double
+             * @description The requests that wait for a connection.
+             */
+            pool_waiting: number | null;
+            /** @description Present where a sidecar or a gateway reports spans. */
+            proxy?: components["schemas"]["ProxyLayer"];
+            /** @description The conditions that select its records among those of the service. */
+            q: string;
+            /**
+             * Format: double
+             * @description Over the part of the range since the oldest stored span; null while that is under ten seconds.
+             */
+            rate_per_s: number | null;
+            /** Format: uint64 */
+            requests: number;
+            /** @description Those within the range, the oldest first. Null if no metric would show them. */
+            restarts: components["schemas"]["Restart"][] | null;
+            /**
+             * Format: date-time
+             * @description When its newest process started.
+             */
+            start_time: string | null;
+            /** Format: double */
+            threads: number | null;
+            version: string;
+        };
+        ServiceRuntime: {
+            /** @description Those with data. */
+            charts: components["schemas"]["RuntimeChart"][];
+            /** @description The `id` of the instance that was asked for, which is always listed. Null if the range has no such instance. */
+            chosen: string | null;
+            cut_short: components["schemas"]["CutShortReason"];
+            explain?: components["schemas"]["Explanation"];
+            /**
+             * Format: uint
+             * @description All of them, with those beyond `limit`.
+             */
+            instance_count: number;
+            /** @description The running ones first, and among them those with the most restarts. */
+            instances: components["schemas"]["ServiceInstance"][];
+            /** @description It has neither records nor metrics in the range. */
+            is_silent: boolean;
+            /** @description As in `telemetry.sdk.language`; empty if it is unknown. */
+            language: string;
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
+            namespaces: string[];
+            /** @description The PromQL selector for all its metrics. */
+            q_metrics: string;
+            range: components["schemas"]["Range"];
+            /**
+             * Format: uint
+             * @description Those that had not ended at the end of the range.
+             */
+            running_count: number;
+            /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
+            /**
+             * Format: uint64
+             * @description Records that were examined.
+             */
+            scanned: number;
+            /** @description The times of all `values`, in seconds since 1970. */
+            times_s: number[];
+            /** Format: double */
+            took_ms: number;
+            /** @description What to send for the charts that no instance has data for. */
+            unmeasured: components["schemas"]["RuntimeAdvice"][];
+            /** @description The oldest first. */
+            versions: components["schemas"]["ServiceVersion"][];
+            /** @description Those of its pods. */
+            workloads: components["schemas"]["ServiceWorkload"][];
+        };
         ServiceSeries: {
             cut_short: components["schemas"]["CutShortReason"];
             explain?: components["schemas"]["Explanation"];
@@ -5815,6 +6680,21 @@ export interface components {
             };
             /** Format: double */
             took_ms: number;
+        };
+        ServiceVersion: {
+            /** Format: date-time */
+            first_time: string;
+            /** Format: uint */
+            instance_count: number;
+            /** Format: date-time */
+            last_time: string;
+            version: string;
+        };
+        ServiceWorkload: {
+            cluster: string;
+            kind: string;
+            name: string;
+            namespace: string;
         };
         Services: {
             cut_short: components["schemas"]["CutShortReason"];
@@ -5910,6 +6790,13 @@ export interface components {
              * @description `null` if it is not finite.
              */
             value: number | null;
+        };
+        ShownDashboard: {
+            dashboard: components["schemas"]["Dashboard"];
+            /** @description The file that provisions it, which makes it read-only; `null` if it was saved through the API. */
+            file: string | null;
+            /** @description Send it with a change, which is refused if the dashboard has changed meanwhile. */
+            revision: string;
         };
         ShownRule: {
             /**
@@ -6082,7 +6969,11 @@ export interface components {
             matchers: components["schemas"]["SilenceMatcher"][];
             /** @description The Alertmanagers that have not confirmed the silence yet. They are retried every ten seconds. */
             missing_in: string[];
+            /** @description The current period in which it applies, or else the next one. */
+            period: components["schemas"]["SilencePeriod"];
             reason: string;
+            /** @description The weekly schedule of a recurring silence. */
+            repeat: components["schemas"]["SilenceSchedule"] | null;
             /** Format: date-time */
             since: string;
             /** Format: date-time */
@@ -6108,6 +6999,112 @@ export interface components {
             isRegex: boolean;
             name: string;
             value: string;
+        };
+        /** @description The whole time of a silence, or one occurrence of a recurring one. */
+        SilencePeriod: {
+            /** Format: date-time */
+            end: string;
+            /** @description Whether it has started. */
+            is_active: boolean;
+            /** Format: date-time */
+            start: string;
+        };
+        SilenceSchedule: {
+            /** @description The days on which an occurrence starts, as `mon` to `sun`. */
+            days: string[];
+            /** @description A time of day, such as `22:00`. */
+            from: string;
+            time_zone: string;
+            /** @description If it is not after `from`, it is on the next day. */
+            to: string;
+        };
+        /** @description The last 30 days of an SLO. Every request has the same weight. */
+        SloBudget: {
+            /**
+             * Format: double
+             * @description The share of good requests, in percent.
+             */
+            achieved: number;
+            /**
+             * Format: double
+             * @description The bad requests that the objective allows.
+             */
+            allowed_bad_requests: number;
+            /**
+             * Format: double
+             * @description The requests that failed, or were too slow.
+             */
+            bad_requests: number;
+            /** @description Whether the requests begin more than a day after the start of the 30 days. */
+            is_partial: boolean;
+            /**
+             * Format: double
+             * @description The share of the budget that is left, in percent. It is negative once the objective is missed.
+             */
+            remaining: number;
+            /** Format: double */
+            requests: number;
+            /**
+             * Format: date-time
+             * @description The start of the first hour with requests.
+             */
+            since: string;
+        };
+        /** @description How the current error budget was spent. */
+        SloBurnDown: {
+            /** @description The share of the budget that was left at each time, in percent. */
+            remaining: number[];
+            /** @description Unix timestamps in seconds. Empty without requests, and while they are being counted. */
+            times: number[];
+        };
+        SloList: {
+            /** @description Whether the caller has the scope `alerts`. */
+            may_change: boolean;
+            /** @description Why SLOs or requests may be missing. */
+            problems: string[];
+            /** @description The worst first: by state, and then by the remaining budget. */
+            slos: components["schemas"]["SloStatus"][];
+        };
+        SloName: {
+            name: string;
+        };
+        SloRules: {
+            /** @description The recording and alerting rules, as a rule file. */
+            yaml: string;
+        };
+        /**
+         * @description From the worst to the best. A burning SLO has a firing alert, even if that is silenced.
+         * @enum {string}
+         */
+        SloState: "fast_burn" | "slow_burn" | "exhausted" | "unknown" | "ok" | "no_requests";
+        SloStatus: {
+            /** @description `null` without requests in the last 30 days, and while `is_counting`. */
+            budget: components["schemas"]["SloBudget"] | null;
+            /**
+             * Format: double
+             * @description How many times faster than sustainable the budget was used in the last hour; `null` without requests.
+             */
+            burn_rate: number | null;
+            /** @description `null` for all environments together. */
+            environment: string | null;
+            /** @description Why its figures could not be computed, or one of its rules failed. */
+            error: string | null;
+            /** @description The stored requests are still being counted. Repeat the request to continue. */
+            is_counting: boolean;
+            /** @description The threshold of a latency SLO, such as `300ms`; `null` for an availability SLO. */
+            latency: string | null;
+            name: string;
+            /**
+             * Format: double
+             * @description The share of good requests that it aims for, in percent.
+             */
+            objective: number;
+            /** @description `null` for all routes. */
+            route: string | null;
+            /** @description Present if it was saved through the API, and `null` if it is in the configuration. */
+            saved: components["schemas"]["RuleOrigin"] | null;
+            service: string;
+            state: components["schemas"]["SloState"];
         };
         SlowSpans: {
             name: string;
@@ -6489,6 +7486,27 @@ export interface components {
             type: "string" | "int" | "float" | "bool" | "keyword";
             value: string;
         };
+        /** @description What a receiver did with a test notification. */
+        TestResult: {
+            /** @description The start of the response's body. Only for callers with the scope `admin`. */
+            body: string | null;
+            /** @description Whether it accepted the notification and its resolution. */
+            is_accepted: boolean;
+            /** @description The reason phrase of that status, or why there was no response. */
+            reason: string;
+            /** @description The receiver's name. */
+            receiver: string;
+            /**
+             * Format: uint16
+             * @description The HTTP status of its response; `null` if there was none.
+             */
+            status: number | null;
+        };
+        /** @description `T` is a `TestResult` of the crate `alerts`. */
+        TestResults: {
+            /** @description In the order of the configuration. */
+            results: components["schemas"]["TestResult"][];
+        };
         Trace: {
             cut_short: components["schemas"]["CutShortReason"];
             /** @description The oldest log records are missing. */
@@ -6595,6 +7613,58 @@ export interface components {
             /** Format: double */
             took_ms: number;
             traces: components["schemas"]["TraceSummary"][];
+        };
+        TrackedIncident: {
+            /** @description The acknowledgement that is in effect, or was when it ended. */
+            acknowledged: components["schemas"]["IncidentEvent"] | null;
+            /** @description Other services that suffer from it. */
+            affects: string[];
+            /** @description Null unless some service runs in several environments. */
+            environment: string | null;
+            /** @description Its timeline, the oldest first. */
+            events: components["schemas"]["IncidentEvent"][];
+            /** @description Its findings as they were last saved: up to a minute ago, or when it ended. */
+            faults: components["schemas"]["Fault"][];
+            /** @description The `id` of that finding. */
+            finding: string;
+            /** @description The label `incident` of its alert. An incident that comes back within 30 minutes keeps its id. */
+            id: string;
+            /** @description The labels of its latest alert. */
+            labels: {
+                [key: string]: string;
+            };
+            patterns: components["schemas"]["NewPattern"][];
+            /**
+             * Format: uint8
+             * @description How often it has come back.
+             */
+            recurrences: number;
+            /** @description The suspect. */
+            service: string;
+            /**
+             * @description The highest severity since it was opened.
+             * @enum {string}
+             */
+            severity: "info" | "warning" | "critical";
+            /** @description The silence that mutes it; null if there is none, or the incident has ended. */
+            silence: components["schemas"]["IncidentSilence"] | null;
+            /**
+             * Format: date-time
+             * @description When its cause began.
+             */
+            since: string;
+            /**
+             * @description An `acknowledged` incident is open too. A `resolved` one has recovered, and a `closed` one was ended without that.
+             * @enum {string}
+             */
+            state: "open" | "acknowledged" | "resolved" | "closed";
+            /** @description The headline of its cause, in English. */
+            title: string;
+            /**
+             * Format: date-time
+             * @description When its last finding ended; null while it is open.
+             */
+            until: string | null;
         };
         UnknownField: {
             name: string;
@@ -7331,6 +8401,38 @@ export interface operations {
             403: components["responses"]["Error"];
         };
     };
+    send_test_notification: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /** @description The name of one receiver, or its first word, such as `chats[0]`. Without it, all receivers are tested. */
+                    receiver?: string | null;
+                };
+            };
+        };
+        responses: {
+            /** @description What each receiver responded, even if it refused the test. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["TestResults"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            429: components["responses"]["Error"];
+        };
+    };
     create_backup: {
         parameters: {
             query?: never;
@@ -7622,6 +8724,361 @@ export interface operations {
             403: components["responses"]["Error"];
         };
     };
+    list_dashboards: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The saved and the provisioned dashboards. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DashboardList"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    apply_dashboard: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /**
+                     * @description Replaces it even if it has been edited since a file was last applied.
+                     * @default false
+                     */
+                    force?: boolean;
+                    /** @description Replaces a dashboard of that name only if it has this revision. */
+                    revision?: string | null;
+                    yaml: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The dashboard equals the file. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["AppliedDashboard"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    change_dashboard: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /** @description One change. Panels are counted from 0. */
+                    change: {
+                        settings: {
+                            environment?: string | null;
+                            name?: string | null;
+                            since?: string | null;
+                        };
+                    } | {
+                        edit_panel: {
+                            /** Format: uint8 */
+                            height?: number | null;
+                            /** Format: uint */
+                            panel: number;
+                            title?: string | null;
+                            /** Format: uint8 */
+                            width?: number | null;
+                        };
+                    } | {
+                        move_panel: {
+                            /** Format: uint */
+                            panel: number;
+                            /** Format: uint */
+                            to: number;
+                        };
+                    } | {
+                        remove_panel: {
+                            /** Format: uint */
+                            panel: number;
+                        };
+                    };
+                    name: string;
+                    /** @description The revision that the change was made on. If it is outdated, the error has the code `conflict`. */
+                    revision: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The changed dashboard. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ShownDashboard"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    copy_dashboard: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    name: string;
+                    /** @description The name of the copy. */
+                    to: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The copy. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ShownDashboard"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    export_dashboard: {
+        parameters: {
+            query: {
+                /** @description `yaml` (the default) or `grafana`. */
+                format?: string;
+                /** @description The name of the dashboard. */
+                name: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The file, and what could not be translated. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DashboardExport"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    pin_panel: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /**
+                     * @description The environment of a new dashboard.
+                     * @default
+                     */
+                    environment?: string;
+                    /** @description The dashboard, which is created if it does not exist. */
+                    name: string;
+                    /** @description One chart or table. */
+                    panel: {
+                        /** @description The fields that `records` shows beside the message, or the column that the `chart` of a search draws. */
+                        columns?: string[];
+                        /**
+                         * Format: uint8
+                         * @description In rows.
+                         * @default 1
+                         */
+                        height?: number;
+                        /**
+                         * @description How the result is shown.
+                         * @enum {string}
+                         */
+                        kind: "chart" | "heatmap" | "volume" | "table" | "records" | "patterns" | "traces";
+                        /**
+                         * @description The language of its query.
+                         * @enum {string}
+                         */
+                        language: "promql" | "logs" | "spans";
+                        /** @description Precedes the name of each PromQL series. */
+                        legend?: string;
+                        /**
+                         * @description The order of `traces`; newest by default.
+                         * @enum {string|null}
+                         */
+                        order?: "newest" | "slowest" | null;
+                        /** @description Further PromQL queries on the same chart. */
+                        overlays?: {
+                            /**
+                             * @description For a limit that the other series may reach.
+                             * @default false
+                             */
+                            dashed?: boolean;
+                            /** @description Precedes the name of each of its series. */
+                            legend?: string;
+                            /** @description In PromQL. */
+                            query: string;
+                        }[];
+                        /** @description Without a time range or an environment. */
+                        query: string;
+                        /** @description Its heading. */
+                        title: string;
+                        /**
+                         * @description The unit of PromQL values. Without it, the name of the metric decides.
+                         * @enum {string|null}
+                         */
+                        unit?: "bytes" | "bytes_per_second" | "seconds" | "milliseconds" | "ratio" | "per_second" | "cores" | "count" | null;
+                        /**
+                         * Format: uint8
+                         * @description In twelfths of the page.
+                         * @default 6
+                         */
+                        width?: number;
+                    };
+                    /** @description The time range of a new dashboard; `1h` by default. */
+                    since?: string | null;
+                };
+            };
+        };
+        responses: {
+            /** @description The dashboard, which ends with the panel. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ShownDashboard"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    delete_dashboard: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /** @description The name of the dashboard. */
+                    name: string;
+                    /** @description Deletes the dashboard only if it still has this revision. */
+                    revision?: string | null;
+                };
+            };
+        };
+        responses: {
+            /** @description The dashboard is deleted. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DashboardName"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    show_dashboard: {
+        parameters: {
+            query: {
+                /** @description The name of the dashboard. */
+                name: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The dashboard. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ShownDashboard"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
     compare_service_summaries: {
         parameters: {
             query?: never;
@@ -7821,6 +9278,8 @@ export interface operations {
                 end?: string;
                 /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                 explain?: boolean;
+                /** @description Only the groups that have all of these words in their type, service, versions, or their example's message and stack trace. */
+                find?: string;
                 /** @description Maximum number of groups. */
                 limit?: number;
                 /** @description Only those of this service. */
@@ -7832,6 +9291,8 @@ export interface operations {
                 since?: string;
                 /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                 start?: string;
+                /** @description Only the groups in this state; `unresolved` ones are open or have returned. By default all. */
+                state?: "unresolved" | "returned" | "resolved" | "ignored";
                 /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                 tz?: string;
             };
@@ -7853,6 +9314,120 @@ export interface operations {
             400: components["responses"]["Error"];
             401: components["responses"]["Error"];
             403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    ignore_exception: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /** @description The author. With authentication, the name of the credential is used instead. */
+                    by?: string | null;
+                    /** @description For how long, such as `7d`; by default for ever. */
+                    for?: string | null;
+                    id: string;
+                    service: string;
+                    title: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The change is durable. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ExceptionId"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    reopen_exception: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    id: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The change is durable. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ExceptionId"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    resolve_exception: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /** @description The author. With authentication, the name of the credential is used instead. */
+                    by?: string | null;
+                    id: string;
+                    /**
+                     * @description If the fix is not deployed yet: the values of `service.version` that may still throw it.
+                     * @default []
+                     */
+                    old_versions?: string[];
+                    service: string;
+                    title: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The change is durable. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ExceptionId"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            500: components["responses"]["Error"];
             503: components["responses"]["Error"];
         };
     };
@@ -7893,39 +9468,6 @@ export interface operations {
             400: components["responses"]["Error"];
             401: components["responses"]["Error"];
             403: components["responses"]["Error"];
-            503: components["responses"]["Error"];
-        };
-    };
-    close_incident: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": {
-                    id: string;
-                };
-            };
-        };
-        responses: {
-            /** @description The incident is closed. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["IncidentId"];
-                };
-            };
-            400: components["responses"]["Error"];
-            401: components["responses"]["Error"];
-            403: components["responses"]["Error"];
-            404: components["responses"]["Error"];
-            413: components["responses"]["Error"];
-            500: components["responses"]["Error"];
             503: components["responses"]["Error"];
         };
     };
@@ -8130,6 +9672,221 @@ export interface operations {
             400: components["responses"]["Error"];
             401: components["responses"]["Error"];
             403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_incidents: {
+        parameters: {
+            query?: {
+                /** @description Only those that began before this time. */
+                end?: string;
+                /** @description Only those that have all of these words in their id, services, headlines or notes. */
+                find?: string;
+                /** @description Only the incident with this id, in whatever environment it is. */
+                id?: string;
+                /** @description Maximum number of incidents. */
+                limit?: number;
+                /** @description Only those that blame or affect this service. */
+                service?: string;
+                /** @description Only those that lasted into this time: RFC 3339, or `-7d`. By default the whole history. */
+                start?: string;
+                /** @description Only the `open` incidents, which include the acknowledged ones, or only those that have `ended`. */
+                state?: "open" | "ended";
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The incidents of the caller's tenant. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["IncidentList"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    acknowledge_incident: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /** @description The author. With authentication, the name of the credential is used instead. */
+                    by?: string | null;
+                    id: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The change is durable. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["IncidentId"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    close_incident: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /** @description The author. With authentication, the name of the credential is used instead. */
+                    by?: string | null;
+                    id: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The change is durable. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["IncidentId"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    delete_incident: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    id: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The change is durable. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["IncidentId"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    add_incident_note: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /** @description The author. With authentication, the name of the credential is used instead. */
+                    by?: string | null;
+                    id: string;
+                    /** @description Plain text of up to 2,000 characters, which may have several lines. */
+                    text: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The change is durable. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["IncidentId"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    unacknowledge_incident: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /** @description The author. With authentication, the name of the credential is used instead. */
+                    by?: string | null;
+                    id: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The change is durable. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["IncidentId"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            500: components["responses"]["Error"];
             503: components["responses"]["Error"];
         };
     };
@@ -10463,13 +12220,32 @@ export interface operations {
             content: {
                 "application/json": {
                     /**
-                     * Format: uint32
-                     * @description The threshold: the alert fires while more records than this match within the window.
+                     * Format: double
+                     * @description The alert fires while the value is above this threshold. Set either `above` or `below`.
                      */
-                    above: number;
+                    above?: number | null;
+                    /**
+                     * Format: double
+                     * @description The alert fires while the value is below this threshold.
+                     */
+                    below?: number | null;
+                    /**
+                     * @description Limits PromQL to the series of this environment, and to those without one.
+                     * @default
+                     */
+                    environment?: string;
+                    /**
+                     * Format: uint16
+                     * @description How long the value must be beyond the threshold before the alert fires.
+                     * @default 0
+                     */
+                    for_minutes?: number;
                     /** @description The alert name. */
                     name: string;
-                    /** @description A search without pipes. */
+                    /**
+                     * @description PromQL for `metrics`. Otherwise a search, whose matches are counted, or a search that ends in a `stats` with one
+                     *     function.
+                     */
                     q: string;
                     /**
                      * @description The `service` label of the alert.
@@ -10477,9 +12253,17 @@ export interface operations {
                      */
                     service?: string;
                     /** @enum {string} */
-                    signal: "logs" | "spans";
-                    /** Format: uint16 */
-                    window_minutes: number;
+                    signal: "logs" | "spans" | "metrics";
+                    /**
+                     * @description The unit of the value and of the threshold.
+                     * @enum {string}
+                     */
+                    unit?: "number" | "seconds" | "bytes" | "ratio";
+                    /**
+                     * Format: uint16
+                     * @description The period that a search covers; 5 by default. PromQL has its own ranges.
+                     */
+                    window_minutes?: number | null;
                 };
             };
         };
@@ -10491,6 +12275,83 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["RuleName"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    preview_saved_rule: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /**
+                     * Format: double
+                     * @description The alert fires while the value is above this threshold. Set either `above` or `below`.
+                     */
+                    above?: number | null;
+                    /**
+                     * Format: double
+                     * @description The alert fires while the value is below this threshold.
+                     */
+                    below?: number | null;
+                    /**
+                     * @description Limits PromQL to the series of this environment, and to those without one.
+                     * @default
+                     */
+                    environment?: string;
+                    /**
+                     * Format: uint16
+                     * @description How long the value must be beyond the threshold before the alert fires.
+                     * @default 0
+                     */
+                    for_minutes?: number;
+                    /** @description The alert name. */
+                    name: string;
+                    /**
+                     * @description PromQL for `metrics`. Otherwise a search, whose matches are counted, or a search that ends in a `stats` with one
+                     *     function.
+                     */
+                    q: string;
+                    /**
+                     * @description The `service` label of the alert.
+                     * @default
+                     */
+                    service?: string;
+                    /** @enum {string} */
+                    signal: "logs" | "spans" | "metrics";
+                    /**
+                     * @description The unit of the value and of the threshold.
+                     * @enum {string}
+                     */
+                    unit?: "number" | "seconds" | "bytes" | "ratio";
+                    /**
+                     * Format: uint16
+                     * @description The period that a search covers; 5 by default. PromQL has its own ranges.
+                     */
+                    window_minutes?: number | null;
+                };
+            };
+        };
+        responses: {
+            /** @description The rule as it would be saved. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RulePreview"];
                 };
             };
             400: components["responses"]["Error"];
@@ -10749,6 +12610,56 @@ export interface operations {
             503: components["responses"]["Error"];
         };
     };
+    get_service_runtime: {
+        parameters: {
+            query: {
+                /** @description The cluster of the workload. By default any. */
+                cluster?: string;
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string;
+                /** @description The name or id of the only instance to chart. All instances are still listed. */
+                instance?: string;
+                /** @description The kind of the workload, such as `Deployment`. By default any. */
+                kind?: string;
+                /** @description Maximum number of instances. */
+                limit?: number;
+                /** @description The namespace of the workload. By default any. */
+                namespace?: string;
+                /** @description The name of the service. */
+                service: string;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+                /** @description Take the pods of this workload, and not those that the service's records name. */
+                workload?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The instances and their charts. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ServiceRuntime"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
     get_service_series: {
         parameters: {
             query?: {
@@ -10979,7 +12890,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Silences created here and in the Alertmanagers, ordered by end time. */
+            /** @description Silences created here and in the Alertmanagers, ordered by the end of their next period. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -11007,7 +12918,10 @@ export interface operations {
                 "application/json": {
                     /** @description The author. Required without authentication; otherwise the name of the credential is used. */
                     by?: string | null;
-                    /** @description The duration of the silence, such as `4h`, up to 90 days. Set either this or `until`. */
+                    /**
+                     * @description The duration from the start, such as `4h`, up to 90 days. Set either this or `until`. With `repeat`, the limit
+                     *     and the default are a year.
+                     */
                     for?: string | null;
                     /** @description An alert is silenced if all matchers match. At least one must not match an empty value. */
                     matchers: {
@@ -11025,13 +12939,26 @@ export interface operations {
                         value: string;
                     }[];
                     reason: string;
+                    /** @description Limits the silence to some hours of each week, between its start and its end. */
+                    repeat?: {
+                        /** @description The days on which an occurrence starts: `mon` to `sun`, or ranges such as `mon-fri`. */
+                        days: string[];
+                        /** @description The time of day at which an occurrence starts, such as `22:00`. */
+                        from: string;
+                        /** @description The time zone of the days and times, such as `Asia/Seoul`. */
+                        time_zone: string;
+                        /** @description The time of day at which it ends. If that is not after `from`, it is on the next day. */
+                        to: string;
+                    } | null;
+                    /** @description The start time, in RFC 3339, within a year. Defaults to now. */
+                    start?: string | null;
                     /** @description The end time, in RFC 3339. */
                     until?: string | null;
                 };
             };
         };
         responses: {
-            /** @description The silence is in effect. */
+            /** @description The silence is in effect, or scheduled. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -11078,6 +13005,176 @@ export interface operations {
             403: components["responses"]["Error"];
             404: components["responses"]["Error"];
             413: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_slos: {
+        parameters: {
+            query?: {
+                /** @description Only the SLOs of this service. */
+                service?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The SLOs, the worst first. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SloList"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    save_slo: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /** @description Counts only the requests in this deployment environment. */
+                    environment?: string | null;
+                    /** @description With a threshold such as `300ms`, a request is bad if it takes longer. Without one, it is bad if it fails. */
+                    latency?: string | null;
+                    /** @description Derived from the other fields by default. */
+                    name?: string | null;
+                    /**
+                     * Format: double
+                     * @description The share of good requests over 30 days, in percent, such as 99.9.
+                     */
+                    objective: number;
+                    /**
+                     * @description Replaces a saved SLO of the same name.
+                     * @default false
+                     */
+                    replace?: boolean;
+                    /** @description Counts only the requests with this span name, such as `POST /orders`. */
+                    route?: string | null;
+                    service: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The SLO is saved. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SloName"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    get_slo_budget: {
+        parameters: {
+            query: {
+                /** @description The name of the SLO. */
+                name: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description How the budget of the last 30 days was spent. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SloBurnDown"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    remove_slo: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    name: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The SLO is removed, and its alerts are resolved. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SloName"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    get_slo_rules: {
+        parameters: {
+            query?: {
+                /** @description Only the rules of the SLO with this name. */
+                name?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The rules that are evaluated for the SLOs. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SloRules"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
             500: components["responses"]["Error"];
             503: components["responses"]["Error"];
         };

@@ -46,7 +46,6 @@ export interface FindingSummary {
   facts: string[];
   /** The other findings of its incident. */
   related?: FindingSummary[];
-  action?: ComponentChildren;
 }
 
 function when({ since, until }: FindingSummary): string {
@@ -104,7 +103,7 @@ export interface Findings {
 }
 
 /** What takes longer than a moment says so. */
-function Looking() {
+export function Looking() {
   const [isLong, setLong] = useState(false);
   useEffect(() => {
     const timer = setTimeout(() => setLong(true), 1000);
@@ -152,7 +151,6 @@ export function FindingBanner({ all, none, isUnfolded = false }: Findings) {
             </>
           )}
           <Place of={first} />
-          {first.action}
           {others.length + related.length > 0 && (
             <>
               {' '}
@@ -163,15 +161,15 @@ export function FindingBanner({ all, none, isUnfolded = false }: Findings) {
           )}
         </p>
       </div>
-      {isWhole && <List all={related} kind="related" />}
-      {isWhole && <List all={others} kind="others" />}
+      {isWhole && <FindingList all={related} kind="related" />}
+      {isWhole && <FindingList all={others} kind="others" />}
     </>
   );
 }
 
 const toneOf = ({ isMinor, isWarning }: FindingSummary) => (isMinor ? 'minor' : isWarning ? 'warn' : undefined);
 
-function List({ all, kind }: { all: FindingSummary[]; kind: 'others' | 'related' }) {
+export function FindingList({ all, kind }: { all: FindingSummary[]; kind: 'others' | 'related' }) {
   if (all.length === 0) return null;
   return (
     <ul class={kind}>
@@ -183,8 +181,7 @@ function List({ all, kind }: { all: FindingSummary[]; kind: 'others' | 'related'
           </a>
           {one.facts.length > 0 && <span> · {one.facts.join(', ')}</span>}
           <Place of={one} />
-          {one.action}
-          <List all={one.related ?? []} kind="related" />
+          <FindingList all={one.related ?? []} kind="related" />
         </li>
       ))}
     </ul>

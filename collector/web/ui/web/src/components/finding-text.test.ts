@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { summariseFault, summariseIncident, whatOf } from './finding-text';
-import type { Fault, Findings } from '../lib/findings';
+import { summariseFault, summarisePattern, whatOf } from './finding-text';
+import type { Fault, NewPattern } from '../lib/findings';
 
 const figures = { spans: 200, affected: 50, errors: 90, slow: 0, p50_nano: 1e7, p95_nano: 1e8 };
 const counted = { start: '2026-01-01T00:10:00.000000500Z', end: '2026-01-01T00:19:59.999000001Z' };
@@ -73,29 +73,13 @@ test('a fault of a host has its words, and a link to that host', () => {
   });
 });
 
-test('an incident shows its cause first, and only its own findings, whose links cover the counted time', () => {
-  const pattern = {
-    service: 'shop',
-    message: 'no disk',
-    since: counted.start,
-    until: null,
-    counted,
-    records: 3,
-    q: 'disk',
-  };
-  const found = {
-    incidents: [{ id: 'one', finding: 'message', severity: 'info', affects: [], until: null }],
-    faults: [fault({}), fault({ id: 'other', incident: 'two' })],
-    patterns: [{ ...pattern, id: 'message', incident: 'one' }],
-  } as unknown as Findings;
-  const summaryOf = (all: Findings) => summariseIncident(all, all.incidents[0]!, { start: 0, end: Date.now() });
-  expect(summaryOf(found)).toMatchObject({
-    what: 'new error “no disk”',
-    isMinor: true,
-    href: expect.stringContaining('/ui/incident/shop?id=failure%3Ashop'),
-    related: [{ what: '25% errors in GET /a, GET /b' }],
-  });
-  expect(decodeURIComponent(summaryOf({ ...found, faults: [] })?.href ?? '')).toBe(
-    '/ui/logs?start=2026-01-01T00:10:00.000Z&end=2026-01-01T00:20:00.000Z&q=disk',
-  );
+test('a message links to its records over the counted time, and an exception that returned in spans to those', () => {
+  const pattern = { service: 'shop', message: 'no disk', since: counted.start, until: null, counted, q: 'disk' };
+  const summaryOf = (more: object) => summarisePattern({ ...pattern, ...more } as NewPattern, { start: 0, end: 1 });
+  const search = '?start=2026-01-01T00:10:00.000Z&end=2026-01-01T00:20:00.000Z&q=disk';
+  expect(summaryOf({}).what).toBe('new error “no disk”');
+  expect(summaryOf({ is_warning: true }).what).toBe('new warning “no disk”');
+  expect(decodeURIComponent(summaryOf({}).href)).toBe(`/ui/logs${search}`);
+  expect(summaryOf({ returned_in: 'spans' }).what).toBe('resolved exception is back: no disk');
+  expect(decodeURIComponent(summaryOf({ returned_in: 'spans' }).href)).toBe(`/ui/traces${search}`);
 });

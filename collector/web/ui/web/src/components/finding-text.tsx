@@ -3,17 +3,13 @@ import { count, duration, share, short } from '../frame/figures';
 import { carried, toIncident, toMoments, type Range } from '../frame/range';
 import { href, hrefOf } from '../frame/router';
 import { plural, texts } from '../frame/texts';
-import { dateTime } from '../frame/time';
 import {
   countedOf,
-  findingsOf,
-  hasBadSpans,
   isFault,
   isOutage,
   rangeOf,
   sharedByAll,
   type Fault,
-  type Findings,
   type Incident,
   type NewPattern,
 } from '../lib/findings';
@@ -62,6 +58,7 @@ const text = texts({
     frequent: (step: string, hasEnded: boolean) => `${step} ${hasEnded ? 'ran' : 'runs'} more often`,
     inRequests: (now: string, before: string) => `in ${now} of sampled requests, was ${before}`,
     logs: (isError: boolean, message: string) => `new ${isError ? 'error' : 'warning'} “${message}”`,
+    returned: (message: string) => `resolved exception is back: ${message}`,
     requests: 'requests',
     andMore: (names: string, more: number) => `${names} and ${more} more`,
     callsTo: (name: string) => `calls to ${name}`,
@@ -75,11 +72,10 @@ const text = texts({
     after: (took: string, version: string) => `${took} after version ${version} was deployed`,
     pass: (names: string) => `also affects ${names}`,
     all: (field: string, value: string) => `all with ${field}=${value}`,
-    goesOn: (time: string) => `incident ongoing since ${time}`,
-    dismissed: 'closed without a recovery',
     open: 'View incident',
     times: (count: string) => plural(count, 'occurrence'),
     records: 'View logs',
+    spans: 'View traces',
   },
   ko: {
     fails: (work: string, part: string) => `${work}의 ${part} 실패`,
@@ -114,6 +110,7 @@ const text = texts({
     frequent: (step: string) => `${step} 실행 빈도 증가`,
     inRequests: (now: string, before: string) => `표본 요청의 ${now}에서 실행, 이전 ${before}`,
     logs: (isError: boolean, message: string) => `새 ${isError ? '오류' : '경고'} 로그 “${message}”`,
+    returned: (message: string) => `해결된 예외 재발: ${message}`,
     requests: '요청',
     andMore: (names: string, more: number) => `${names} 외 ${more}개`,
     callsTo: (name: string) => `${name} 호출`,
@@ -127,11 +124,10 @@ const text = texts({
     after: (took: string, version: string) => `버전 ${version} 배포 ${took} 후`,
     pass: (names: string) => `${names}에도 영향`,
     all: (field: string, value: string) => `모두 ${field}=${value}`,
-    goesOn: (time: string) => `인시던트는 ${time}부터 진행 중`,
-    dismissed: '복구 확인 없이 종료됨',
     open: '인시던트 보기',
     times: (count: string) => `${count}회`,
     records: '로그 보기',
+    spans: '트레이스 보기',
   },
 });
 
@@ -335,14 +331,16 @@ export function summariseFault(fault: Fault, within: Range, affects = fault.pass
 }
 
 export function summarisePattern(pattern: NewPattern, within: Range, affects: string[] = []): FindingSummary {
-  const isWarning = pattern.record?.level === 'warn';
+  const isWarning = pattern.is_warning ?? pattern.record?.level === 'warn';
+  const isInSpans = pattern.returned_in === 'spans';
+  const message = firstLine(pattern.message);
   return {
     id: pattern.id,
-    href: toSearch('/logs', pattern.q, countedOf(pattern, within)),
-    onward: text().records,
+    href: toSearch(isInSpans ? '/traces' : '/logs', pattern.q, countedOf(pattern, within)),
+    onward: isInSpans ? text().spans : text().records,
     service: pattern.service,
     environment: pattern.environment,
-    what: text().logs(!isWarning, firstLine(pattern.message)),
+    what: pattern.returned_in ? text().returned(message) : text().logs(!isWarning, message),
     isWarning,
     since: pattern.since,
     until: pattern.until,
@@ -362,28 +360,6 @@ export const summarise = (finding: Fault | NewPattern, within: Range, affects?: 
 /** How the severity of an incident overrides the look of its finding. */
 export const lookOf = ({ severity }: Incident): Pick<FindingSummary, 'isWarning' | 'isMinor'> =>
   severity === 'critical' ? { isWarning: false } : { isMinor: severity === 'info' };
-
-/** An incident as its cause with its other findings. It leads to the page with the most evidence, or else to its log records. */
-export function summariseIncident(found: Findings, incident: Incident, within: Range): FindingSummary | undefined {
-  const all = findingsOf(found, incident);
-  const [cause, ...others] = all;
-  if (!cause) return undefined;
-  const faults = all.filter(isFault);
-  const fault = faults.find(hasBadSpans) ?? faults[0];
-  const summary = summarise(cause, within, incident.affects);
-  const outlasts = incident.until === null && cause.until !== null;
-  return {
-    ...summary,
-    ...lookOf(incident),
-    ...(fault && { href: toFault(fault, within), onward: text().open }),
-    facts: [
-      ...(incident.is_dismissed ? [text().dismissed] : []),
-      ...(outlasts ? [text().goesOn(dateTime(Date.parse(incident.since)))] : []),
-      ...summary.facts,
-    ],
-    related: others.map((finding) => summarise(finding, within, [])),
-  };
-}
 
 /** Where a text leads that was typed on a page without a list: to a trace, to a service, or to a search of the logs. */
 export function destination(requested: string, services: string[] = []): string {

@@ -1,16 +1,15 @@
-// What the rail loads by itself: how many incidents go on, how many alerts fire, and the saved views. It waits until the page has had its turn.
+// What the rail loads by itself: how many incidents are open, how many alerts fire, and the saved views. It waits until the page has had its turn.
 import { useEffect, useState } from 'preact/hooks';
-import { environment } from '../api/client';
 import { isFile, present } from './file';
 import { useFiringCount, useOpenIncidentCount } from '../components/alerts';
-import { findings, goingOn } from '../lib/findings';
+import { findings } from '../lib/findings';
 import { useLoad } from './load';
 import { language, plural, texts } from './texts';
 import { savedViews, views } from './views';
 
 const text = texts({
   en: {
-    incidents: (count: number) => plural(count, 'ongoing incident'),
+    incidents: (count: number) => plural(count, 'open incident'),
     firing: (count: number) => `${count} firing`,
   },
   ko: {
@@ -20,8 +19,6 @@ const text = texts({
 });
 
 const WAIT_MS = 2500;
-/** The count from the findings of a page is shown for this long. Then that of the watcher is, which costs no search. */
-const FRESH_MS = 60_000;
 const HOUR_MS = 3_600_000;
 const VIEWS_SHOWN = 6;
 
@@ -44,13 +41,13 @@ function Count({ of, label }: { of: number | undefined; label: (count: number) =
   ) : null;
 }
 
+/** The incidents that receivers know to be open. A file has no watcher, so there the stored findings are counted. */
 export function IncidentCount() {
   const open = useOpenIncidentCount();
-  const counted = goingOn.value?.environment === environment.value ? goingOn.value : undefined;
-  // A file has no watcher, and its findings are stored.
-  useLoad(isFile ? 'incidents' : null, (signal) => findings({ start: present() - HOUR_MS, end: present() }, signal));
-  const isFresh = counted !== undefined && present() - counted.time < FRESH_MS;
-  return <Count of={isFresh ? counted.incidents : open} label={text().incidents} />;
+  const lastHour = { start: present() - HOUR_MS, end: present() };
+  const stored = useLoad(isFile ? 'incidents' : null, (signal) => findings(lastHour, signal)).value;
+  const ongoing = stored?.incidents.filter(({ until, severity }) => until === null && severity !== 'info');
+  return <Count of={isFile ? ongoing?.length : open} label={text().incidents} />;
 }
 
 export function FiringCount() {

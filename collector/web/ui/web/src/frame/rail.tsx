@@ -61,7 +61,7 @@ export function Rail({ current }: { current: Page | undefined }) {
                   {page.name[language.value]}
                 </a>
                 {loads &&
-                  (page.path === '/services' ? (
+                  (page.path === '/incidents' ? (
                     <IncidentCount key={environment.value} />
                   ) : (
                     page.path === '/alerts' && <FiringCount key={environment.value} />

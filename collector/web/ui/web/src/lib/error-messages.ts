@@ -3,6 +3,11 @@
 import { language } from '../frame/texts';
 
 const KOREAN: [english: string, korean: string][] = [
+  // The runtime of a service
+  [
+    'give the name of a service; `outrigger services` lists them',
+    '서비스 이름을 지정하세요. `outrigger services`로 목록을 볼 수 있습니다',
+  ],
   // A comparison
   [
     'nothing is selected; specify a query, a start or an end for the selection',
@@ -35,6 +40,18 @@ const KOREAN: [english: string, korean: string][] = [
     'the incident cannot be saved: parts of this range could not be fetched from remote storage; try again',
     '이 구간의 일부 데이터를 원격 저장소에서 가져오지 못해 저장하지 못했습니다. 다시 시도하세요',
   ],
+  // Incidents and exceptions
+  [
+    'no open incident has this id; `outrigger incident list` shows the open ones',
+    '이 ID의 진행 중인 인시던트가 없습니다. 이미 끝났을 수 있습니다',
+  ],
+  ['no incident has this id; `outrigger incident list` shows the ids', '이 ID의 인시던트가 없습니다'],
+  ['a note must have 1 to {} characters and no control characters', '메모는 제어 문자 없이 1~{}자로 입력하세요'],
+  ['an incident can have at most {} notes', '메모는 인시던트당 {}개까지 남길 수 있습니다'],
+  [
+    'a tenant can ignore at most {} exceptions; reopen one first',
+    '예외는 {}개까지 무시할 수 있습니다. 먼저 하나를 다시 여세요',
+  ],
   // An incident file
   ['an incident file is read-only', '장애 파일은 읽기 전용입니다'],
   [
@@ -50,7 +67,163 @@ const KOREAN: [english: string, korean: string][] = [
     '파일이 너무 커서 저장하지 못했습니다. 구간을 줄이세요',
   ],
   ['at most {} fields can be masked', '필드는 {}개까지 마스킹할 수 있습니다'],
+  // SLOs
+  [
+    'objective must be a percentage from 50 to 99.9999 with at most four decimals, such as 99.9',
+    '목표는 99.9처럼 50에서 99.9999 사이의 백분율이어야 하며, 소수 넷째 자리까지 쓸 수 있습니다',
+  ],
+  [
+    'latency must be a duration in whole microseconds of at most 1h, such as 300ms',
+    '임계값은 300ms처럼 단위가 있는 시간이어야 합니다. 1마이크로초 단위로 1h까지 쓸 수 있습니다',
+  ],
+  [
+    'an SLO named {} already exists; change it, or choose another name',
+    '이름이 {}인 SLO가 이미 있습니다. 그 SLO를 수정하거나 다른 이름을 쓰세요',
+  ],
+  [
+    'a tenant can have at most {} saved SLOs; remove one first',
+    '테넌트마다 SLO를 {}개까지 저장할 수 있습니다. 먼저 하나를 삭제하세요',
+  ],
+  ['there is no SLO named {}', '이름이 {}인 SLO가 없습니다'],
+  [
+    'the SLO {} is defined in the configuration; change it in collector.slos',
+    'SLO {}의 정의는 설정 파일에 있습니다. collector.slos에서 수정하세요',
+  ],
+  [
+    'the newest samples are still being replayed after a restart, and may be missing',
+    '재시작 후 복구 중이라 최신 샘플이 누락되었을 수 있습니다',
+  ],
+  // A test notification
+  ['a test notification was just sent; try again in {} s', '방금 테스트 알림을 보냈습니다. {}초 후에 다시 시도하세요'],
+  ['unknown receiver; choose one of {}', '알 수 없는 수신처입니다. 사용할 수 있는 수신처: {}'],
+  [
+    'no receiver is configured; add chats, webhooks or alertmanagers to collector.rules in the configuration, and restart',
+    '알림 수신처가 없습니다. 설정의 collector.rules에 chats, webhooks 또는 alertmanagers를 추가하고 다시 시작하세요',
+  ],
+  // Saved rules on statistics and PromQL
+  ['the query of a saved rule must read a metric', '저장할 규칙의 쿼리는 메트릭을 읽어야 합니다'],
+  ['a threshold must be between -1e18 and 1e18', '임계값은 -1e18과 1e18 사이여야 합니다'],
+  ['the name of the {} must not contain {{', '{} 이름에는 중괄호 두 개를 연달아 쓸 수 없습니다'],
+  ['the search is incomplete; check its end', '검색식이 완전하지 않습니다. 끝부분을 확인하세요'],
+  [
+    'a saved rule has a window instead of time buckets; remove the interval from `by`',
+    '저장할 규칙은 시간 버킷 대신 집계 구간을 사용합니다. by에서 시간 간격을 빼세요',
+  ],
+  [
+    'the pipes of a saved rule must end in one `stats` with one function, after any `where` and `parse`',
+    '저장할 규칙의 파이프는 where와 parse 뒤에 함수가 하나인 stats 하나로 끝나야 합니다',
+  ],
+  // Dashboards
+  ['invalid PromQL: {}', 'PromQL 오류: {}'],
+  [
+    'there is no dashboard named {}; it may have been renamed or deleted',
+    '{} 대시보드가 없습니다. 이름이 바뀌었거나 삭제되었을 수 있습니다',
+  ],
+  ['a dashboard named {} already exists; choose another name', '{} 대시보드가 이미 있습니다. 다른 이름을 사용하세요'],
+  [
+    'someone else has changed this dashboard, so your change was not saved; check it and try again',
+    '다른 사용자가 이 대시보드를 변경해 내 변경 사항은 저장되지 않았습니다. 확인한 뒤 다시 시도하세요',
+  ],
+  [
+    'the dashboard {} is provisioned from {}; edit that file, or use another name',
+    '{0} 대시보드는 {1} 파일로 프로비저닝됩니다. 그 파일을 수정하거나 다른 이름을 사용하세요',
+  ],
+  [
+    'the dashboard {} has edits that this file would overwrite; review them, then force the change',
+    '{} 대시보드에 이 파일이 덮어쓸 편집 내용이 있습니다. 확인한 뒤 강제로 적용하세요',
+  ],
+  [
+    'a tenant can have at most {} dashboards of {} MiB in all; delete one first',
+    '대시보드는 {0}개, 합계 {1} MiB까지 저장할 수 있습니다. 먼저 하나를 삭제하세요',
+  ],
+  [
+    'a dashboard can have at most {} panels; start another one',
+    '대시보드 하나에는 패널을 {}개까지 둘 수 있습니다. 새 대시보드를 만드세요',
+  ],
+  [
+    'a dashboard can have at most {} bytes of queries and titles; split it',
+    '대시보드의 쿼리와 제목은 합계 {}바이트까지입니다. 대시보드를 나누세요',
+  ],
+  ['the query of a panel can have at most {} bytes', '패널의 쿼리는 {}바이트까지입니다'],
+  [
+    '{} must be one line of 1 to {} characters, without outer spaces',
+    '{0} 값은 앞뒤 공백이 없는 1~{1}자의 한 줄이어야 합니다',
+  ],
+  [
+    'since must be a number and one of s, m, h, d and w, such as 30m or 6h',
+    'since는 30m, 6h처럼 숫자와 단위(s, m, h, d, w) 하나로 쓰세요',
+  ],
+  ['the kind of a {} panel must be one of {}', '{0} 패널의 kind는 {1} 중 하나여야 합니다'],
+  ['only a table or a chart can have pipes', '파이프는 table과 chart에만 쓸 수 있습니다'],
+  [
+    'the chart of a search needs time buckets, as in `| stats count() by 1m`',
+    '검색 차트에는 | stats count() by 1m처럼 시간 버킷이 필요합니다',
+  ],
+  [
+    'the table of a search needs a pipe, as in `| stats count() by service`',
+    '검색 표에는 | stats count() by service처럼 파이프가 필요합니다',
+  ],
+  [
+    '{} hides the saved dashboard {}; change the name in that file',
+    '{0} 파일이 저장된 {1} 대시보드를 가립니다. 파일의 name을 바꾸세요',
+  ],
+  [
+    'cannot list the folder of collector.dashboards.folder: {}',
+    'collector.dashboards.folder 폴더를 읽을 수 없습니다: {}',
+  ],
+  [
+    '{}: {} already has the name {}; rename one of them',
+    '{0}: {1} 파일이 이미 {2} 이름을 사용합니다. 둘 중 하나의 이름을 바꾸세요',
+  ],
+  ['Grafana has no panel for the patterns of logs', 'Grafana에는 로그 패턴 패널이 없습니다'],
+  ['{} cannot express the condition {}', '{1} 조건은 {0}로 표현할 수 없습니다'],
+  ['{} cannot express {}', '{1} 함수는 {0}로 표현할 수 없습니다'],
+  ['LogQL has no label for {}', 'LogQL에는 {}에 해당하는 레이블이 없습니다'],
+  ['TraceQL has no field for {}', 'TraceQL에는 {}에 해당하는 필드가 없습니다'],
+  [
+    'only `where`, then one `stats` or `top`, and then `sort` and `limit` can be translated to {}',
+    'where, stats 또는 top 하나, sort와 limit 순서의 파이프만 {}로 변환할 수 있습니다',
+  ],
+  ['of the functions, only {} is shown', '함수 중 {}만 표시됩니다'],
+  [
+    'words are searched in the line, and not in its attributes',
+    '단어는 로그 줄에서만 검색하고 속성에서는 검색하지 않습니다',
+  ],
+  ['fields of the body are read only from JSON lines', '본문 필드는 JSON 줄에서만 읽습니다'],
+  [
+    '`status` is the status that a span was sent with, without the failures that Outrigger derives',
+    'status는 스팬이 전송된 상태 그대로이며, Outrigger가 판단한 실패는 포함하지 않습니다',
+  ],
+  [
+    'the newest traces are listed, because TraceQL cannot sort by duration',
+    'TraceQL은 소요 시간으로 정렬할 수 없어 최신 트레이스를 표시합니다',
+  ],
   // Silences and saved rules
+  ['choose at least one day of the week, such as sat, or a range such as mon-fri', '요일을 하나 이상 선택하세요'],
+  ['a time of day must be between 00:00 and 24:00, such as 22:30', '시각은 22:30처럼 00:00에서 24:00 사이여야 합니다'],
+  [
+    'a silence cannot start at 24:00; use 00:00 of the next day',
+    '24:00에는 시작할 수 없습니다. 다음 날 00:00을 쓰세요',
+  ],
+  [
+    'unknown time zone; use a name such as Asia/Seoul, or UTC',
+    '알 수 없는 시간대입니다. Asia/Seoul 같은 이름이나 UTC를 쓰세요',
+  ],
+  ['this silence would already have ended; choose a later time', '이미 지난 기간입니다. 더 늦은 시각을 선택하세요'],
+  [
+    'this silence would end before its first occurrence; choose a later end',
+    '첫 반복 전에 음소거가 끝납니다. 종료일을 늦추세요',
+  ],
+  ['a silence must start within a year: set `start` in RFC 3339', '음소거는 1년 안에 시작해야 합니다'],
+  ['a recurring silence must end within a year after its start', '반복 음소거는 시작 후 1년 안에 끝나야 합니다'],
+  [
+    'a silence must end within 90 days after its start: set either `for`, such as 4h, or `until` in RFC 3339',
+    '음소거는 시작 후 90일 안에 끝나야 합니다',
+  ],
+  [
+    'at least one matcher must not match an empty value, such as alertname=DiskFull',
+    '이 조건은 모든 알림에 해당할 수 있습니다. alertname=DiskFull 같은 조건을 추가하세요',
+  ],
   ['a rule named {} already exists; choose another name', '이름이 {}인 규칙이 이미 있습니다. 다른 이름을 쓰세요'],
   ['there is no saved rule named {}', '저장된 규칙 중에 {} 규칙이 없습니다'],
   [
@@ -58,7 +231,7 @@ const KOREAN: [english: string, korean: string][] = [
     '테넌트마다 규칙을 {}개까지 저장할 수 있습니다. 먼저 하나를 삭제하세요',
   ],
   [
-    'this search is too large for a saved rule; shorten it, or use a rule file',
+    'this query is too large for a saved rule; shorten it, or use a rule file',
     '검색식이 너무 커서 저장할 수 없습니다. 줄이거나 규칙 파일을 사용하세요',
   ],
   [
@@ -411,7 +584,10 @@ export function translated(message: string): string {
   // An error in the query of an ingestion rule begins with its position in that query.
   const [, character, reason] = /^at character (\d+): (.*)$/s.exec(message) ?? [];
   if (language.value === 'ko' && reason) return `${character}번째 문자: ${translated(reason)}`;
-  // Such an error may also end with a suggestion.
+  // An error in the file of a dashboard begins with its line and column.
+  const [, location, problem] = /^([^\s:]+:\d+:\d+): (.*)$/s.exec(message) ?? [];
+  if (language.value === 'ko' && problem) return `${location}: ${translated(problem)}`;
+  // An error in a query may also end with a suggestion.
   const [, error, suggestion] = /^(.*); did you mean `(.*)`\?$/s.exec(message) ?? [];
   if (language.value === 'ko' && error) return `${translated(error)}. 수정 제안: ${suggestion}`;
   return (language.value === 'ko' && korean(message)) || message;

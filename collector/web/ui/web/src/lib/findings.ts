@@ -1,9 +1,6 @@
 // The server's findings for a range: faults in spans and metrics, new messages in logs, the incidents that join them, and
 // deployments. The server decides their order.
-import { isCut } from '../api/missing';
-import { signal as stated } from '@preact/signals';
 import { environment, get, type Schemas } from '../api/client';
-import { present } from '../frame/file';
 import { rangeParams, type Range } from '../frame/range';
 import { nanoseconds, zone } from '../frame/time';
 import { pipes, servicesIn } from './query-syntax';
@@ -20,14 +17,8 @@ export type Fault = Findings['faults'][number];
 export type NewPattern = Findings['patterns'][number];
 type Shared = NonNullable<NewPattern['shared']>[number];
 
-/** How many incidents above the severity `info` were going on, and when and where they were counted. The rail shows it. */
-export const goingOn = stated<{ incidents: number; time: number; environment: string } | null>(null);
-
 export async function findings(range: Range, signal: AbortSignal): Promise<Findings> {
   const found = await get('/api/v1/findings', { ...rangeParams(range), tz: zone() }, signal);
-  const ongoing = found.incidents.filter(({ until, severity }) => until === null && severity !== 'info');
-  if (Math.abs(present() - range.end) < 60_000 && !isCut(found.cut_short))
-    goingOn.value = { incidents: ongoing.length, time: present(), environment: environment.peek() };
   if (environment.peek()) return found;
   const placed = <T extends { incident: string }>(finding: T) => ({
     ...finding,

@@ -9,20 +9,22 @@ import { change, href, hrefWith, param } from '../../frame/router';
 import { dateTime } from '../../frame/time';
 import { useTitle } from '../../frame/title';
 import { useAlertsKey } from '../../components/alerts';
+import { IncidentHeading, IncidentTable, useIncidents } from '../../components/incident-table';
 import { QueryBox } from '../../components/query-box';
 import { CopyText } from '../../components/copy-text';
 import { translated } from '../../lib/error-messages';
 import { ErrorNotice } from '../../components/error-notice';
 import { TimePicker } from '../../components/time-picker';
-import { matchersText } from '../../lib/silences';
-import { type Alert, type Alerting, type Rule } from './calls';
+import type { Alert, Alerting, Rule } from './calls';
+import { Receivers } from './receivers';
 import { Row } from './row';
-import { when, Why } from './silence';
+import { Silences } from './silence';
 import { text } from './texts';
 import './alerts.css';
 
 /** Rows of each kind at first; each "show more" lists four times as many, up to the last number. */
 const LISTED = [50, 200, 800, 3200];
+const OPEN_INCIDENTS_MAX = 100;
 const WITH_CURVE = 8;
 const CHART_REFRESH_MS = 60_000;
 /** A rule that was just saved is listed after its first evaluation. The page waits for it this often, a second each time. */
@@ -58,6 +60,9 @@ export default function Alerts() {
     const timer = isAwaited ? setTimeout(() => setTries(tries + 1), 1000) : undefined;
     return () => clearTimeout(timer);
   }, [isAwaited, tries]);
+  // Receivers get the open incidents as alerts too.
+  const incidents = useIncidents({ state: 'open', service, find, limit: OPEN_INCIDENTS_MAX });
+  const openIncidents = incidents.value?.open ?? loaded.value?.all.open_incidents ?? 0;
   const first = all?.alerts.find(({ state }) => state === 'firing');
   useTitle(first ? `${first.name} ${text().isFiring}` : text().title);
   const run = (words: string) => {
@@ -71,7 +76,7 @@ export default function Alerts() {
         <TimePicker />
       </QueryBox>
       {loaded.error && <ErrorNotice error={loaded.error} again={loaded.again} />}
-      {all && !(isAwaited && all.rules.length === 0) && (
+      {all && (incidents.value || incidents.error) && !(isAwaited && all.rules.length === 0) && (
         <div class={loaded.isLate && loaded.error ? 'alerts late' : 'alerts'}>
           <div class="finding">
             {first ? (
@@ -80,6 +85,8 @@ export default function Alerts() {
                 <b>{text().since(dateTime(Date.parse(first.since)))}</b>
                 {text().afterSince}
               </h1>
+            ) : openIncidents > 0 ? (
+              <IncidentHeading rows={incidents.rows} open={openIncidents} calm="" />
             ) : (
               <h1>{text().calm}</h1>
             )}
@@ -91,6 +98,8 @@ export default function Alerts() {
               </p>
             )}
           </div>
+          <IncidentTable rows={incidents.rows} list={incidents.value} />
+          {incidents.error && !loaded.error && <ErrorNotice error={incidents.error} again={incidents.again} />}
           {all.problems.map((problem) => (
             <p key={problem} class="error-text" role="alert">
               <b>{translated(problem)}</b>
@@ -120,14 +129,19 @@ function Over() {
   );
 }
 
+/** Whether the address names this rule, or that of this alert. The rules of all SLOs have the same names. */
+function isOfRule({ name, labels }: Alert | Rule): boolean {
+  return name === param('rule') && (param('slo') === '' || labels.slo === param('slo'));
+}
+
 function Lists({ all, limit, more }: { all: Alerting; limit: number; more: (() => void) | undefined }) {
   const { counts, alerts, rules } = all;
   const [show, showsQuiet] = [param('show'), param('quiet') !== '' || param('find') !== ''];
   const failing = rules.filter(({ error }) => error);
   const quiet = rules.filter((rule) => !rule.error && rule.alerts === 0);
   // An address with only a rule opens its first alert, or else the rule itself.
-  const opened = alerts.find(({ id, name }) => (param('open') ? id === param('open') : name === param('rule')));
-  const openedRule = opened ? undefined : rules.find(({ name }) => name === param('rule'));
+  const opened = alerts.find((alert) => (param('open') ? alert.id === param('open') : isOfRule(alert)));
+  const openedRule = opened ? undefined : rules.find(isOfRule);
   useEffect(() => {
     if (opened && !param('open')) change({ open: opened.id }, 'replace');
   }, [opened?.id, param('open')]);
@@ -210,10 +224,7 @@ function Lists({ all, limit, more }: { all: Alerting; limit: number; more: (() =
       </div>
       {show === 'silences' && <Silences all={all} />}
       {show === 'saved' && <Saved all={all} />}
-      <Receivers
-        receivers={all.receivers.filter((one) => show === 'receivers' || one.failing)}
-        isRequested={show === 'receivers'}
-      />
+      <Receivers all={all} isRequested={show === 'receivers'} />
       {rules.length === 0 &&
         (param('find') || param('service') ? (
           <p class="remark">
@@ -264,21 +275,6 @@ function NoRules() {
   );
 }
 
-function Silences({ all }: { all: Alerting }) {
-  if (all.silences.length === 0) return <p class="remark">{text().noSilences}</p>;
-  return (
-    <ul class="aside">
-      {all.silences.map((silence) => (
-        <li key={silence.id}>
-          <code>{matchersText(silence.matchers)}</code> {text().until(when(silence.until))} ·{' '}
-          {text().matched(count(silence.alerts))}
-          <Why silence={silence} all={all} />
-        </li>
-      ))}
-    </ul>
-  );
-}
-
 function Saved({ all }: { all: Alerting }) {
   const saved = all.rules.filter((rule) => rule.saved);
   const { value, error, again } = useLoad(JSON.stringify(saved.map(({ name }) => name)), (signal) =>
@@ -303,20 +299,5 @@ function Saved({ all }: { all: Alerting }) {
       </p>
       <pre>{yaml}</pre>
     </div>
-  );
-}
-
-/** Failing ones are always shown. */
-function Receivers({ receivers, isRequested }: { receivers: Alerting['receivers']; isRequested: boolean }) {
-  if (receivers.length === 0) return isRequested ? <p class="remark">{text().nowhere}</p> : null;
-  return (
-    <ul class="aside">
-      {receivers.map(({ name, failing, reason }) => (
-        <li key={name}>
-          <code>{name}</code> {failing ? <span class="wrong">{text().receiverFails}</span> : text().receiverWorks}{' '}
-          {reason && `(${reason})`}
-        </li>
-      ))}
-    </ul>
   );
 }

@@ -1,8 +1,10 @@
-// Exceptions, grouped by their type and by the innermost frame of the application. A group opens with an example.
+// Exceptions, grouped by their type and by the innermost frame of the application. A group opens with an example, and can be resolved or ignored.
+import { useState } from 'preact/hooks';
 import { get, type Schemas } from '../../api/client';
 import { count } from '../../frame/figures';
+import { isFile } from '../../frame/file';
 import { carried } from '../../frame/range';
-import { href, hrefWith, param } from '../../frame/router';
+import { change, href, hrefWith, param } from '../../frame/router';
 import { dateTime } from '../../frame/time';
 import { useTitle } from '../../frame/title';
 import { CopyText } from '../../components/copy-text';
@@ -13,7 +15,9 @@ import { legible, plain } from '../../components/message';
 import { ServiceLink } from '../../components/service-link';
 import { Line } from '../../components/sparkline';
 import { StackTrace } from '../../components/stack-trace';
+import { translated } from '../../lib/error-messages';
 import { text } from './texts';
+import { Decided, decisionText, Triage, type Notice, type Subject } from './triage';
 import './exceptions.css';
 
 type Group = Schemas['Exceptions']['groups'][number];
@@ -28,49 +32,71 @@ function placeOf({ function: name, file, line }: NonNullable<Group['frame']>): s
   return name ? `${name} (${place})` : place;
 }
 
+/** The lists to choose from. The address leaves out the first. */
+const STATES = ['unresolved', 'resolved', 'ignored'] as const;
+type State = (typeof STATES)[number];
+
 export default function Exceptions() {
   const service = param('service');
-  const { value, error, again, isLate, more } = useGroups({ service }, (params, signal) =>
+  const find = param('find');
+  const state = STATES.find((name) => name === param('state')) ?? 'unresolved';
+  const [notice, setNotice] = useState<Notice>();
+  const { value, error, again, isLate, more } = useGroups({ service, find, state }, (params, signal) =>
     get('/api/v1/exceptions', params, signal),
   );
   useTitle(text().title);
   const groups = value?.groups ?? [];
-  const fresh = groups.filter(({ is_new }) => is_new).length;
+  const triage = (subject: Subject) => value?.may_change && !isFile && <Triage subject={subject} onDone={setNotice} />;
   return (
     <>
       <Filters>
+        <Search find={find} />
         <Filter name="service" label={text().service} values={groups.map((group) => group.service)} />
       </Filters>
       {error && <ErrorNotice error={error} again={again} />}
       {value && (
         <div class={isLate ? 'late' : undefined}>
+          <Summary found={value} state={state} />
+          <Decided notice={notice} onUndone={() => setNotice(undefined)} />
+          {value.problem && (
+            <p class="error-text" role="alert">
+              <b>{translated(value.problem)}</b>
+            </p>
+          )}
           {groups.length > 0 && (
-            <>
-              <p class="bar group-count" role="status">
-                <span>
-                  <b>{text().exceptions(count(value.total))}</b>
-                  {fresh > 0 && `, ${text().fresh(count(fresh))}`}, {text().order}
-                </span>
-              </p>
-              <GroupTable
-                groups={groups}
-                total={value.total}
-                more={more}
-                title={{ name: text().exception, cell: (group) => <Title group={group} /> }}
-                columns={columns()}
-                detail={(group) => <Detail group={group} knownFrom={value.known_from} />}
-              />
-            </>
+            <GroupTable
+              groups={groups}
+              total={value.total}
+              more={more}
+              title={{ name: text().exception, cell: (group) => <Title group={group} /> }}
+              columns={columns()}
+              detail={(group) => (
+                <>
+                  {triage(group)}
+                  <Detail group={group} knownFrom={value.known_from} />
+                </>
+              )}
+            />
           )}
           {value.cut_short ? (
             <PartialNotice reason={value.cut_short} onward={again} />
           ) : (
-            groups.length === 0 && (
-              <p class="remark">
-                <b>{text().none}</b>{' '}
-                {service ? <a href={hrefWith({ service: null })}>{text().unfiltered}</a> : text().source}
-              </p>
-            )
+            groups.length + value.absent.length === 0 && <Nothing state={state} isFiltered={Boolean(service || find)} />
+          )}
+          {value.absent.length > 0 && (
+            <section class="absent-exceptions">
+              <h2>{text().absent}</h2>
+              <ul>
+                {value.absent.map((decision) => (
+                  <li key={decision.id}>
+                    <b>{legible(decision.title)}</b>
+                    <ServiceLink service={decision.service} />
+                    <span>{decisionText(decision)}</span>
+                    {triage({ ...decision, decision })}
+                  </li>
+                ))}
+              </ul>
+            </section>
           )}
         </div>
       )}
@@ -78,10 +104,68 @@ export default function Exceptions() {
   );
 }
 
-function Title({ group: { type, frame, example, is_new } }: { group: Group }) {
+function Search({ find }: { find: string }) {
+  const submit = (event: SubmitEvent & { currentTarget: HTMLFormElement }) => {
+    event.preventDefault();
+    change({ find: String(new FormData(event.currentTarget).get('find')).trim(), id: null });
+  };
+  return (
+    <form class="exception-search" onSubmit={submit}>
+      <input key={find} type="search" name="find" aria-label={text().search} placeholder={text().hint} defaultValue={find} />
+    </form>
+  );
+}
+
+function Summary({ found: { groups, total, counts }, state }: { found: Schemas['Exceptions']; state: State }) {
+  const fresh = groups.filter(({ is_new }) => is_new).length;
+  const returned = state === 'unresolved' ? counts.returned : 0;
+  const counted = { ...counts, unresolved: counts.open + counts.returned };
+  return (
+    <div class="bar group-count exception-count">
+      <span role="status">
+        {total > 0 && (
+          <>
+            <b>{text().exceptions(count(total))}</b>
+            {returned > 0 && `, ${text().returnedCount(count(returned))}`}
+            {fresh > 0 && `, ${text().fresh(count(fresh))}`}, {text().order}
+          </>
+        )}
+      </span>
+      {!isFile && (
+        <nav aria-label={text().state}>
+          {STATES.map((name) => (
+            <a
+              key={name}
+              href={hrefWith({ state: name === 'unresolved' ? null : name, id: null })}
+              aria-current={name === state ? 'true' : undefined}
+            >
+              {text().states[name]} {counted[name] > 0 && count(counted[name])}
+            </a>
+          ))}
+        </nav>
+      )}
+    </div>
+  );
+}
+
+function Nothing({ state, isFiltered }: { state: State; isFiltered: boolean }) {
+  return (
+    <p class="remark">
+      <b>{text().none[state]}</b>{' '}
+      {isFiltered ? (
+        <a href={hrefWith({ service: null, find: null })}>{text().unfiltered}</a>
+      ) : (
+        state === 'unresolved' && text().source
+      )}
+    </p>
+  );
+}
+
+function Title({ group: { type, frame, example, is_new, decision } }: { group: Group }) {
   return (
     <>
-      {is_new && <b class="bad">{text().isNew} </b>}
+      {decision?.state === 'returned' && <b class="bad">{text().returned} </b>}
+      {is_new && !decision && <b class="bad">{text().isNew} </b>}
       <b>{legible(type) || text().untyped}</b>{' '}
       {frame && `${placeOf({ ...frame, file: frame.file.split(/[/\\]/).at(-1) ?? '' })} `}
       {example.message && <span class="wide">· {firstLine(example.message)}</span>}
@@ -102,6 +186,7 @@ function Detail({ group, knownFrom }: { group: Group; knownFrom: string }) {
   const { example, frame, q_logs, q_spans } = group;
   const facts = [
     [text().thrown, frame && placeOf(frame) + (frame.is_application ? '' : ` · ${text().library}`)],
+    [text().state, group.decision && decisionText(group.decision)],
     [text().service, group.service],
     [text().versions, group.versions.join(', ')],
     [text().first, firstSeen(group) + (group.is_new ? '' : ` (${text().searched(at(knownFrom))})`)],

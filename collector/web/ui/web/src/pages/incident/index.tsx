@@ -3,21 +3,23 @@
 import { isFile } from '../../frame/file';
 import { useKeys } from '../../frame/keys';
 import { useLoad } from '../../frame/load';
-import { carried, now, range, refresh, toMoments, useAutoRefresh, type Range } from '../../frame/range';
+import { carried, now, range, rangeParams, refresh, toMoments, useAutoRefresh, type Range } from '../../frame/range';
 import { go, href, hrefWith, named, param } from '../../frame/router';
 import { dateTime, zone } from '../../frame/time';
 import { useTitle } from '../../frame/title';
 import { QueryBox } from '../../components/query-box';
-import { CloseIncident } from '../../components/close-incident';
 import { CopyText } from '../../components/copy-text';
 import { findings, findingsOf, hasBadSpans, isFault, type Fault, type Findings } from '../../lib/findings';
 import { FindingBanner } from '../../components/finding-banner';
 import { isProblemKind, objectText, readDetails, subjectOf } from '../../lib/infrastructure';
+import type { IncidentRow } from '../../lib/incidents';
 import { fleetOf } from '../../lib/instances';
 import { condition } from '../../lib/query-syntax';
 import { PartialNotice, ErrorNotice } from '../../components/error-notice';
 import { CreateAlert } from '../../components/create-alert';
 import { destination, lookOf, summarise, toService, whatOf, workOf } from '../../components/finding-text';
+import { IncidentTable, useIncidents } from '../../components/incident-table';
+import { IncidentActions, IncidentTimeline } from '../../components/incident-work';
 import { RecentRecords } from '../../components/recent';
 import { TimePicker } from '../../components/time-picker';
 import {
@@ -34,6 +36,7 @@ import {
 } from './calls';
 import { chatText, factsOf, restartedIn, toCommon, type Known } from './facts';
 import { Lanes } from './lanes';
+import { Pending } from './pending';
 import { Sample } from './sample';
 import { SaveFile } from './save';
 import { text } from './texts';
@@ -74,6 +77,12 @@ export default function IncidentPage() {
           <Incident key={`${fault.id} ${at} ${value.chosen}`} fault={fault} {...value} />
         </div>
       )}
+      {!value && isLate && (
+        <>
+          <Pending service={service} within={within} />
+          <FromHistory service={service} within={within} />
+        </>
+      )}
       {value && !fault && (
         <>
           <div class="finding">
@@ -93,8 +102,24 @@ export default function IncidentPage() {
               {text().absent} <a href={toService(service)}>{text().service}</a>
             </p>
           )}
+          <FromHistory service={service} within={within} />
         </>
       )}
+    </>
+  );
+}
+
+/** What the history has of the fault that the address names. It is all that is left once the telemetry has expired. */
+function FromHistory({ service, within }: { service: string; within: Range }) {
+  const { value: list, rows } = useIncidents({ service, ...rangeParams(within) });
+  const named = rows.filter((row) => row.findings.some(({ id }) => id === param('id')));
+  const distance = (row: IncidentRow) => Math.abs(Date.parse(row.since) - Date.parse(param('at')));
+  const [nearest] = named.toSorted((left, right) => distance(left) - distance(right));
+  if (!list || !nearest?.tracked) return null;
+  return (
+    <>
+      <IncidentTable rows={[nearest]} list={list} />
+      <IncidentTimeline incident={nearest.tracked} list={list} />
     </>
   );
 }
@@ -121,6 +146,8 @@ function Incident({ fault, found, range: within, of }: { fault: Fault; found: Fi
   const before = useLoad(isFile || !isAboutSpans || isBusy ? undefined : fault.id, (signal) => lastTime(fault, signal));
   const loads = [lanes, toll, readings, fleet, alerts];
   const incident = found.incidents.find(({ id }) => id === fault.incident);
+  const list = useIncidents({ id: fault.incident }).value;
+  const work = list?.incidents[0] && { incident: list.incidents[0], list };
   const related = (incident ? findingsOf(found, incident) : []).filter((finding) => finding !== fault);
   const error = loads.find((load) => load.error)?.error;
   const cutShort = found.cut_short ?? toll.value?.cutShort ?? fleet.value?.cutShort;
@@ -198,8 +225,8 @@ function Incident({ fault, found, range: within, of }: { fault: Fault; found: Fi
             {...ratesOf(fault)}
           />
         )}
-        {incident?.is_open && <CloseIncident id={incident.id} />}
       </div>
+      {work && <IncidentActions {...work} />}
       {error && <ErrorNotice error={error} again={() => loads.forEach((load) => load.again())} />}
       <dl class={known.located && isAboutSpans ? 'facts located' : 'facts'}>
         {factsOf(known).map(({ name, summary, links }) => (
@@ -233,6 +260,7 @@ function Incident({ fault, found, range: within, of }: { fault: Fault; found: Fi
       {details?.q_events && details.host?.is_ready !== null && (
         <RecentRecords kind="events" q={details.q_events} range={within} />
       )}
+      {work && <IncidentTimeline {...work} />}
       <section class="chat">
         <h2>
           {text().chat} <span>{text().forChat}</span>

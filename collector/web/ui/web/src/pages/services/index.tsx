@@ -2,35 +2,26 @@
 import { useMemo, useRef } from 'preact/hooks';
 import { count, share } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
-import { carried, isAutoRefresh, now, range, refresh, useAutoRefresh, type Range } from '../../frame/range';
+import { carried, isAutoRefresh, now, range, refresh, useAutoRefresh } from '../../frame/range';
 import { go, href } from '../../frame/router';
 import { texts } from '../../frame/texts';
-import { clock, minute, zone } from '../../frame/time';
+import { clock, minute, period, zone } from '../../frame/time';
 import { useTitle } from '../../frame/title';
 import { QueryBox } from '../../components/query-box';
 import { Alerts } from '../../components/alerts';
 import { isSlower } from '../../lib/request-series';
-import { CloseIncident } from '../../components/close-incident';
-import { countedOf, findings, lasting, type Findings } from '../../lib/findings';
-import { FindingBanner, type FindingSummary } from '../../components/finding-banner';
+import { countedOf, findings, lasting } from '../../lib/findings';
 import { proxyText, refusedCalls, troubleOf } from '../../lib/proxies';
 import { condition } from '../../lib/query-syntax';
 import { PartialNotice, ErrorNotice } from '../../components/error-notice';
 import { colourOf } from '../../lib/services';
 import { callsOf, type ServiceFigures } from '../../lib/spans';
 import { Line, Requests } from '../../components/sparkline';
-import {
-  destination,
-  rateText,
-  summariseIncident,
-  took,
-  toSearch,
-  toService,
-  toStatements,
-} from '../../components/finding-text';
+import { destination, rateText, took, toSearch, toService, toStatements } from '../../components/finding-text';
 import { TimePicker } from '../../components/time-picker';
 import { overview, placeIn, silentIn, sketch, troubleIn, unansweredIn, type Overview } from './calls';
-import { place, WIDE } from './layout';
+import { LINE, place } from './layout';
+import { TopIncidents } from './incidents';
 import { Proxies, RefusedCalls } from './proxies';
 import './services.css';
 
@@ -51,6 +42,9 @@ const text = texts({
       `The map shows failing and slow services and their neighbours. The table lists ${count} more.`,
     busiestOnly: (count: string) =>
       `The map shows the busiest services and their neighbours. The table lists ${count} more.`,
+    covered: (time: string) => `Figures for ${time}`,
+    sinceIncident: (time: string) =>
+      `Figures for ${time}, since the incident began. The small charts show the whole range.`,
     service: 'Service',
     requests: 'Requests / errors',
     rate: 'req/s',
@@ -83,6 +77,9 @@ const text = texts({
       `서비스 맵에는 오류나 지연이 있는 서비스와 인접 서비스만 표시합니다. 나머지 ${count}개는 표에서 확인하세요.`,
     busiestOnly: (count: string) =>
       `서비스 맵에는 트래픽이 많은 서비스와 인접 서비스만 표시합니다. 나머지 ${count}개는 표에서 확인하세요.`,
+    covered: (time: string) => `${time}의 수치`,
+    sinceIncident: (time: string) =>
+      `인시던트가 시작된 이후인 ${time}의 수치입니다. 작은 차트는 전체 범위를 보여 줍니다.`,
     service: '서비스',
     requests: '요청 / 오류',
     rate: 'req/s',
@@ -110,17 +107,6 @@ function steady(services: ServiceFigures[]): string {
   return worst ? text().steady(worst.service, share(worst.errors / worst.requests)) : text().calm;
 }
 
-function incidentsOf(found: Findings, within: Range): FindingSummary[] {
-  return found.incidents.flatMap((incident) => {
-    const summary = summariseIncident(found, incident, within);
-    // An incident with a fault is closed on its own page.
-    const isClosedHere = incident.is_open && !found.faults.some((fault) => fault.incident === incident.id);
-    return summary
-      ? [{ ...summary, action: isClosedHere && <CloseIncident key={incident.id} id={incident.id} /> }]
-      : [];
-  });
-}
-
 const isTableInUse = () => document.querySelector('.services:hover, .services :focus') !== null;
 
 export default function Services() {
@@ -143,9 +129,6 @@ export default function Services() {
   shownOrder.current = value?.order ?? [];
   const loads = [found, first, whole];
   useAutoRefresh({ isLoading: loads.some((load) => load.isLoading) });
-  const incidents = found.value ? incidentsOf(found.value, within) : [];
-  // The list pushes the table down, so it arrives folded while a row is about to be clicked.
-  const isUnfolded = useMemo(() => !isTableInUse(), [found.value === undefined]);
   const error = loads.find((load) => load.error)?.error;
   const again = () => loads.forEach((load) => load.again());
   const isLate = whole.value !== undefined && (first.isLate || whole.isLate);
@@ -165,15 +148,12 @@ export default function Services() {
         <TimePicker />
       </QueryBox>
       {error && <ErrorNotice error={error} again={again} />}
-      {(value?.services.length !== 0 || incidents.length > 0) && (
-        <div class="headline">
-          <FindingBanner
-            all={found.value && (value || incidents.length > 0) ? incidents : error ? null : undefined}
-            isUnfolded={isUnfolded}
-            none={steady(value?.services ?? [])}
-          />
-        </div>
-      )}
+      <TopIncidents
+        within={within}
+        found={value && found.value ? found.value : error ? null : undefined}
+        calm={value?.services.length === 0 ? undefined : steady(value?.services ?? [])}
+        isBelowInUse={isTableInUse}
+      />
       <Alerts />
       {value && value.services.length === 0 && (
         <p class="remark">
@@ -184,6 +164,9 @@ export default function Services() {
       )}
       {value && value.services.length > 0 && (
         <div class={isLate ? 'late' : undefined}>
+          <p class="covered">
+            {(value.shown.start > within.start ? text().sinceIncident : text().covered)(period(value.shown))}
+          </p>
           <Map overview={value} />
           <Table overview={value} />
           <p class="remark">
@@ -204,17 +187,40 @@ function toNode(name: string, kind: NonNullable<Row['kind']>): string {
     : href('/traces', { ...carried(), q: callsOf(name, kind) });
 }
 
+/** The lines that the map writes below the figures of each node. */
+function notesOf({ graph, findings: found }: Overview): Record<string, { words: string; isBad: boolean }[]> {
+  const refused = refusedCalls(graph.edges);
+  const unanswered = unansweredIn(found);
+  return Object.fromEntries(
+    graph.nodes.map(({ name, kind, errors, requests, proxy }) => {
+      const notes = [
+        { words: errors > 0 ? text().fail(share(errors / requests)) : '', isBad: true },
+        { words: (kind === 'service' && troubleOf(proxy)) || '', isBad: false },
+      ];
+      const calls = refused.get(name)?.calls;
+      const lost = unanswered.get(name)?.during.affected;
+      if (calls !== undefined) notes.push({ words: proxyText().callsRefused(count(calls)), isBad: true });
+      else if (lost !== undefined) notes.push({ words: text().unanswered(count(lost)), isBad: true });
+      return [name, notes.filter(({ words }) => words)];
+    }),
+  );
+}
+
 function Map({ overview }: { overview: Overview }) {
   const { graph } = overview;
   const { troubled, slow } = useMemo(() => troubleIn(overview), [overview]);
-  const map = useMemo(() => place(graph, troubled), [graph, troubled.join('\n')]);
+  const notes = useMemo(() => notesOf(overview), [overview, text()]);
+  const map = useMemo(() => place(graph, troubled, (name) => 1 + (notes[name]?.length ?? 0)), [notes]);
   if (map.streams.length === 0) return null;
-  const refused = refusedCalls(graph.edges);
-  const unanswered = unansweredIn(overview.findings);
   const silent = silentIn(overview.findings);
   return (
     <>
-      <svg class="map" viewBox={`0 0 ${WIDE} ${map.high}`} role="group" aria-label={text().map}>
+      <svg
+        class="map"
+        viewBox={`0 ${map.top} ${map.wide} ${map.bottom - map.top}`}
+        role="group"
+        aria-label={text().map}
+      >
         <path
           d={
             map.streams.map((one) => one.path).join('') +
@@ -232,41 +238,30 @@ function Map({ overview }: { overview: Overview }) {
             map.nodes.map(({ x, y, thick, bad }) => (bad ? `M${x} ${y + thick - bad}h168v${bad}h-168Z` : '')).join('')
           }
         />
+        <path class="arrow" d={map.streams.map((one) => one.arrow).join('')} />
         {map.nodes.map(({ name, kind, node, x, y, thick }) => (
           <a key={name} href={toNode(name, kind)}>
             <text class="n" x={x} y={y - 6}>
               {name.length > 26 ? `${name.slice(0, 25)}…` : name}
               <title>{name}</title>
             </text>
-            <text x={x} y={y + thick + 15}>
-              {node.errors > 0 && <tspan class="f">{text().fail(share(node.errors / node.requests))}</tspan>}
-              {node.errors > 0 && '  '}
+            <text x={x} y={y + thick + LINE}>
               {silent.has(name) ? (
                 <tspan class="f">{text().silent}</tspan>
               ) : node.requests === 0 ? (
                 text().idle
               ) : (
                 <>
-                  {node.rate_per_s !== null && `${rateText(node.rate_per_s, '/s')}  `}
-                  <tspan class={slow.has(name) ? 'slow' : undefined}>{took(node.p95_nano)}</tspan>
+                  {node.rate_per_s !== null && `${rateText(node.rate_per_s, ' req/s')}  `}
+                  <tspan class={slow.has(name) ? 'slow' : undefined}>p95 {took(node.p95_nano)}</tspan>
                 </>
               )}
             </text>
-            {kind === 'service' && troubleOf(node.proxy) && (
-              <text x={x} y={y + thick + 30}>
-                {troubleOf(node.proxy)}
+            {notes[name]?.map(({ words, isBad }, index) => (
+              <text key={words} class={isBad ? 'f' : undefined} x={x} y={y + thick + (index + 2) * LINE}>
+                {words}
               </text>
-            )}
-            {refused.has(name) && (
-              <text class="f" x={x} y={y + thick + (kind === 'service' && troubleOf(node.proxy) ? 45 : 30)}>
-                {proxyText().callsRefused(count(refused.get(name)?.calls ?? 0))}
-              </text>
-            )}
-            {!refused.has(name) && unanswered.has(name) && (
-              <text class="f" x={x} y={y + thick + (troubleOf(node.proxy) ? 45 : 30)}>
-                {text().unanswered(count(unanswered.get(name)?.during.affected ?? 0))}
-              </text>
-            )}
+            ))}
           </a>
         ))}
       </svg>

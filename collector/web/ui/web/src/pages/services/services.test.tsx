@@ -4,6 +4,7 @@ import Services from '.';
 
 vi.mock('../../components/query-box', () => ({ QueryBox: () => null }));
 vi.mock('../../components/alerts', () => ({ Alerts: () => null }));
+vi.mock('./incidents', () => ({ TopIncidents: () => null }));
 vi.mock('../../lib/findings', async (original) => ({
   ...(await original<object>()),
   findings: async () => ({ incidents: [], faults: [], patterns: [], releases: [] }),
