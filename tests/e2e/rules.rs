@@ -1,7 +1,7 @@
 //! Rules in a file of Prometheus, alerts at Debian's Alertmanager and at a webhook.
 
 mod charts;
-mod incidents;
+pub(crate) mod incidents;
 mod searches;
 mod silences;
 pub(crate) mod slos;

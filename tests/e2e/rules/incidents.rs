@@ -4,7 +4,7 @@ use super::silences::{command, read};
 use super::*;
 
 /// Sends a request a second of each service for the last ten minutes. Those of the last two fail.
-fn send_failures(process: &OutriggerProcess, services: &[&str]) {
+pub(crate) fn send_failures(process: &OutriggerProcess, services: &[&str]) {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
     let export = |(number, service): (u64, &&str)| {
         let span = |ago: u64| {

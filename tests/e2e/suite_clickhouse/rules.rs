@@ -3,6 +3,7 @@
 use super::{Fleet, process_name};
 use crate::calls::{ask, eventually, gauge, post, send_json};
 use crate::endings::{start_ready, stopped_cleanly};
+use crate::rules::incidents::send_failures;
 use crate::rules::slos::{budgets, send_requests};
 use crate::rules::webhook;
 use serde_json::{Value, json};
@@ -137,11 +138,39 @@ fn views_silences_and_rules_that_are_saved_at_one_collector_hold_on_all() {
     post(&a, "/api/v1/silences/add", &json!({ "matchers": matchers, "for": "1h", "reason": "known", "by": "mina" }));
     let rule = json!({ "name": "Fails", "signal": "logs", "q": "declined", "above": 0, "window_minutes": 60 });
     post(&b, "/api/v1/rules/saved/add", &rule);
+    let panel = json!({ "title": "Errors", "language": "logs", "kind": "volume", "query": "level:error" });
+    for process in [&a, &b] {
+        post(process, "/api/v1/dashboards/pin", &json!({ "name": "Shop", "panel": panel }));
+    }
+    post(&a, "/api/v1/exceptions/ignore", &json!({ "id": "00000000000000ab", "service": "pay", "title": "KeyError" }));
     for process in [&a, &b] {
         eventually(process, "shown all that was saved", || {
             ask(process, "/api/v1/views")["views"].as_array().unwrap().len() == 2
+                && ask(process, "/api/v1/dashboards")["dashboards"][0]["panels"] == 2
+                && ask(process, "/api/v1/exceptions?state=ignored")["absent"][0]["title"] == "KeyError"
                 && ask(process, "/api/v1/silences")["silences"][0]["reason"] == "known"
                 && ask(process, "/api/v1/rules/saved")["yaml"].to_string().contains("Fails")
+        });
+    }
+}
+
+#[test]
+fn an_incident_has_one_timeline_on_all_collectors() {
+    let fleet = Fleet::for_one_server();
+    let [a, b] = ["a", "b"].map(|name| start_ready(&fleet.plan(name).with_fast_timers()));
+    send_failures(&a, &["pay"]);
+    for process in [&a, &b] {
+        eventually(process, "shown the incident", || ask(process, "/api/v1/incidents")["open"] == 1);
+    }
+    let id = &ask(&a, "/api/v1/incidents")["incidents"][0]["id"];
+    post(&a, "/api/v1/incidents/acknowledge", &json!({ "id": id, "by": "mina" }));
+    post(&b, "/api/v1/incidents/note", &json!({ "id": id, "text": "rolling back" }));
+    post(&a, "/api/v1/incidents/close", &json!({ "id": id }));
+    for process in [&a, &b] {
+        eventually(process, "shown the whole timeline", || {
+            let list = ask(process, "/api/v1/incidents");
+            let events = list["incidents"][0]["events"].as_array().unwrap();
+            events.iter().map(|event| &event["kind"]).eq(["opened", "acknowledged", "note", "closed"])
         });
     }
 }

@@ -1,1 +1,1 @@
-import{Dn as e,Fr as t,It as n,Rr as r,ir as i,kt as a,rn as o,tn as s,zt as c}from"./shared.js";document.querySelector(`link[rel=icon]`)?.setAttribute(`href`,t(`/ui/mark.svg`)),n(),i(),o(),c(),s(),r(e(a,{}),document.body);
+import{An as e,Gr as t,Jr as n,Rt as r,Vt as i,in as a,jt as o,on as s,ur as c}from"./shared.js";document.querySelector(`link[rel=icon]`)?.setAttribute(`href`,t(`/ui/mark.svg`)),r(),c(),s(),i(),a(),n(e(o,{}),document.body);

@@ -1,1 +1,1 @@
-import{Dn as e,L as t,lt as n,o as r}from"./shared.js";function i({service:i,colour:a=r(i)}){return e(`a`,{class:a,href:t(i),title:n(i),children:n(i)})}export{i as t};
+import{An as e,O as t,c as n,et as r}from"./shared.js";function i({service:i,colour:a=n(i)}){return e(`a`,{class:a,href:t(i),title:r(i),children:r(i)})}export{i as t};

@@ -169,10 +169,13 @@ fn metrics_that_are_late_for_all_end_no_instance() {
     assert_eq!(scene.list(summary), ["a runs"]);
 }
 
+/// The value of a metric at a second.
+type ValueAt<'a> = &'a dyn Fn(f64) -> f64;
+
 #[test]
 fn a_restart_shows_in_the_uptime_the_start_time_the_cpu_time_or_a_counter() {
     let start = time(0).as_millis() as f64 / 1e3;
-    let cases: [(&str, &dyn Fn(f64) -> f64, &str); 4] = [
+    let cases: [(&str, ValueAt<'_>, &str); 4] = [
         ("process_uptime_seconds", &|second| if second < 300.0 { second + 5e3 } else { second - 290.0 }, "290"),
         ("process_start_time_seconds", &|second| start + if second < 300.0 { -5e3 } else { 290.0 }, "290"),
         ("jvm_cpu_time_seconds_total", &|second| if second < 300.0 { second + 50.0 } else { second - 299.0 }, "300"),

@@ -45,7 +45,11 @@ function traffic(now: number) {
 
 function thrown(type: string, method: string, time: number) {
   const stack = `${type}: no such item\n\tat com.shop.Cart.${method}(Cart.java:42)`;
-  const attributes = pairs({ 'exception.type': type, 'exception.message': 'no such item', 'exception.stacktrace': stack });
+  const attributes = pairs({
+    'exception.type': type,
+    'exception.message': 'no such item',
+    'exception.stacktrace': stack,
+  });
   const record = { timeUnixNano: nanoseconds(time), severityNumber: 17, body: { stringValue: 'failed' }, attributes };
   return { resourceLogs: [{ resource: resource('cart'), scopeLogs: [{ logRecords: [record] }] }] };
 }
@@ -78,7 +82,9 @@ test('the first page, Alerts and the navigation show the same five incidents, wi
     await page.getByRole('heading', { level: 1, name: '5 open incidents' }).waitFor();
     const suspects = await page.locator('.incidents tbody .suspect').allInnerTexts();
     expect(suspects, path).toEqual(['payment', 'orders', 'mail', 'stock', 'search']);
-    expect(await rows(page).first().innerText()).toMatch(/^Critical\s+payment\s+100% errors in POST \/charges\s+Open\s/);
+    expect(await rows(page).first().innerText()).toMatch(
+      /^Critical\s+payment\s+100% errors in POST \/charges\s+Open\s/,
+    );
   }
   await page.locator('.rail li', { hasText: 'Incidents' }).getByText('5 open incidents').waitFor({ state: 'attached' });
   expect(troubles).toEqual([]);

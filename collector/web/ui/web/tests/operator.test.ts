@@ -257,7 +257,8 @@ test('a link to a record or to an incident works when its range has moved on', a
   await page.getByRole('link', { name: 'Back to search' }).click();
   await page.locator('.book .log .open', { hasText: 'the linked record' }).waitFor();
   await page.goto(`${WEB}/ui/services?since=15m`);
-  const link = new URL((await page.locator('.incidents td.headline a').first().getAttribute('href')) ?? '', WEB).searchParams;
+  const link = new URL((await page.locator('.incidents td.headline a').first().getAttribute('href')) ?? '', WEB)
+    .searchParams;
   expect([link.has('since'), link.has('start'), link.has('end')]).toEqual([false, true, true]);
   expect(troubles).toEqual([]);
   await context.close();

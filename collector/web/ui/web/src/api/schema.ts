@@ -892,7 +892,7 @@ export interface paths {
         put?: never;
         /**
          * Acknowledges an open incident
-         * @description Chats and webhooks get no more reminders of it. The acknowledgement ends if the incident gets worse.
+         * @description It no longer causes reminders to chats and webhooks. The acknowledgement ends if the incident gets worse.
          */
         post: operations["acknowledge_incident"];
         delete?: never;
@@ -4071,7 +4071,7 @@ export interface components {
         };
         Exceptions: {
             /**
-             * @description With `state=resolved` or `state=ignored`: the groups in that state that did not occur in the range, the latest first.
+             * @description If `state` is `returned`, `resolved` or `ignored`: the groups in that state that did not occur in the range, the latest first.
              * @default []
              */
             absent: components["schemas"]["ExceptionDecision"][];
@@ -4808,8 +4808,13 @@ export interface components {
         IncidentSilence: {
             by: string;
             id: string;
+            /** @description Whether it names this incident. Ending another silence may unmute other alerts too. */
+            is_own: boolean;
             reason: string;
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description The end of the silence, or of its present occurrence if it repeats.
+             */
             until: string;
         };
         /** @description The metadata of an incident file. */
@@ -6614,7 +6619,7 @@ export interface components {
              * @description All of them, with those beyond `limit`.
              */
             instance_count: number;
-            /** @description The running ones first, and among them those with the most restarts. */
+            /** @description The running ones first, and among them those that restart, fail or run out of memory. */
             instances: components["schemas"]["ServiceInstance"][];
             /** @description It has neither records nor metrics in the range. */
             is_silent: boolean;

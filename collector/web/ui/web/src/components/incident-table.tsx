@@ -30,7 +30,9 @@ export function useIncidents(params: Params): Loaded<IncidentList> & { rows: Inc
 
 /** The time within which the findings of a row are looked up. That of a tracked incident does not depend on the page. */
 export function rangeOfRow(row: IncidentRow, within: Range | undefined): Range {
-  return row.tracked || !within ? { start: Date.parse(row.since), end: Math.max(present(), Date.parse(row.since) + 1) } : within;
+  return row.tracked || !within
+    ? { start: Date.parse(row.since), end: Math.max(present(), Date.parse(row.since) + 1) }
+    : within;
 }
 
 /** How long an incident has lasted. Seconds matter only in its first minute. */

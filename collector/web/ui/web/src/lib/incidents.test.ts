@@ -28,7 +28,12 @@ test('a tracked incident leads with its cause, and names its environment only am
 
 test('an incident is listed once, even if a search names it differently', () => {
   const known = [tracked('open', 'x', 50, null), tracked('old', 'y', 10, 20)];
-  const all = found(['open', 'x', 50, null], ['renamed', 'y', 11, 19], ['later', 'y', 30, 40], ['goes on', 'y', 19, null]);
+  const all = found(
+    ['open', 'x', 50, null],
+    ['renamed', 'y', 11, 19],
+    ['later', 'y', 30, 40],
+    ['goes on', 'y', 19, null],
+  );
   expect(untrackedRows(all, known).map(({ id, state }) => `${id}: ${state}`)).toEqual([
     'later: ended',
     'goes on: detected',

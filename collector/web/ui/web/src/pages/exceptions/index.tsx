@@ -111,7 +111,14 @@ function Search({ find }: { find: string }) {
   };
   return (
     <form class="exception-search" onSubmit={submit}>
-      <input key={find} type="search" name="find" aria-label={text().search} placeholder={text().hint} defaultValue={find} />
+      <input
+        key={find}
+        type="search"
+        name="find"
+        aria-label={text().search}
+        placeholder={text().hint}
+        defaultValue={find}
+      />
     </form>
   );
 }

@@ -39,7 +39,8 @@ export function TopIncidents({ within, found, calm, isBelowInUse }: Props) {
   const isFolded = arrivesFolded && !isUnfolded && others.length > 0;
   const shown = (isFolded ? tracked.rows : all).slice(0, ROWS_MAX);
   const total = (tracked.value?.total ?? 0) + others.length;
-  if (tracked.error && !tracked.value && found !== null) return <ErrorNotice error={tracked.error} again={tracked.again} />;
+  if (tracked.error && !tracked.value && found !== null)
+    return <ErrorNotice error={tracked.error} again={tracked.again} />;
   if (all.length === 0 && (calm === undefined || found === null)) return null;
   return (
     <div class="top-incidents">

@@ -1,1 +1,0 @@
-function e(e,t){let n=new Set;return e.filter(e=>!n.has(t(e))&&n.add(t(e)))}export{e as t};
