@@ -42,6 +42,8 @@ fn every_operation_needs_the_scope_of_its_data() {
             "/api/v1/logs/delete" | "/api/v1/spans/delete" | "/api/v1/backup" => Access::Needs(Scope::Admin),
             "/api/v1/incidents/delete" => Access::Needs(Scope::Admin),
             _ if path == "/api/v1/metrics/delete" || path.contains("/admin/") => Access::Needs(Scope::Admin),
+            // It saves nothing.
+            "/api/v1/rules/saved/preview" => Access::Needs(Scope::Query),
             "/api/v1/alerts/test" | "/api/v1/slos/add" | "/api/v1/slos/remove" => Access::Needs(Scope::Alerts),
             _ if is_under(&["/api/v1/forward", "/api/v1/alerts/"]) => Access::Needs(Scope::Admin),
             _ if is_under(&[

@@ -206,7 +206,8 @@ fn query_strings(path: &str, ids: &[String; 2]) -> Vec<String> {
         "/api/v1/gate" => &["service=bank", "service=bank&since=-1h"],
         "/api/v1/dashboards/show" => &["name=Shop"],
         "/api/v1/dashboards/export" => &["name=Shop", "name=Shop&format=grafana"],
-        "/api/v1/diff/side" => &["service=bank"],
+        "/api/v1/diff/side" | "/api/v1/services/runtime" => &["service=bank"],
+        "/api/v1/slos/budget" => &["name=bank-available"],
         "/api/v1/infrastructure/details" => &["host=node-1", "service=bank"],
         "/api/v1/logs/compare" => &["selected=level:error"],
         _ if path.ends_with("/context") => &[&id],
@@ -245,6 +246,8 @@ async fn every_json_response_fits_the_schema_of_its_operation() {
     check("get", "/api/v1/silences", 200, collector.get("/api/v1/silences").await);
     let rule = json!({ "name": "Errors", "signal": "logs", "q": "level:error", "above": 0, "window_minutes": 5 });
     check("post", "/api/v1/rules/saved/add", 200, collector.ask_by_post("/api/v1/rules/saved/add", &rule).await);
+    let slo = json!({ "name": "bank-available", "service": "bank", "objective": 99.9 });
+    check("post", "/api/v1/slos/add", 200, collector.ask_by_post("/api/v1/slos/add", &slo).await);
     let delete = json!({ "q": "*", "dry_run": true });
     check("post", "/api/v1/logs/delete", 200, collector.ask_by_post("/api/v1/logs/delete", &delete).await);
     let delete = json!({ "q": "up", "dry_run": true });

@@ -31,6 +31,8 @@ pub(crate) fn explained(mut error: clap::Error, words: &[String]) -> clap::Error
         return error;
     }
     if let Some(tip) = time_tip(&error) {
+        // The option that the parser finds similar has nothing to do with time.
+        error.remove(ContextKind::SuggestedArg);
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![StyledStr::from(tip)]));
         return error;
     }

@@ -231,20 +231,21 @@ impl Incidents {
         let tracked = self.for_tenant(tenant);
         // While the file is damaged, the incidents from before the start may well go on.
         let is_complete = self.tracked.all().is_ok();
-        let tidy = |records: &mut [IncidentRecord]| {
-            if is_complete {
-                history::close_abandoned(records, &tracked, now);
-            }
-            Ok(())
-        };
         let saved = self.history.for_tenant(tenant)?;
         let mut wanted = saved.to_vec();
-        tidy(&mut wanted)?;
+        if is_complete {
+            history::close_abandoned(&mut wanted, &tracked, now);
+        }
         history::expire(&mut wanted, &tracked, self.history_bytes_max(), now);
         if history::is_current(&saved, &tracked) && wanted == *saved {
             return Ok(());
         }
-        self.change_history(tenant, now, tidy)
+        self.change_history(tenant, now, |records| {
+            if is_complete {
+                history::close_abandoned(records, &tracked, now);
+            }
+            Ok(())
+        })
     }
 
     /// The size of one tenant's history. All tenants together leave room for the next one, and for their tracked incidents.

@@ -39,6 +39,7 @@ fn every_query_that_needs_a_credential_may_be_answered_with_401() {
             let has_query = ["/logs/", "/spans/", "/traces/search", "/v1/services", "/ingest/usage"]
                 .iter()
                 .any(|part| path.contains(part));
+            let has_query = has_query && path != "/api/v1/services/runtime";
             let has_body = has_query
                 || (method == "post"
                     && ["/api/v1/views", "/api/v1/metrics/delete", "/api/v1/rules/check"].contains(&path.as_str()));
