@@ -1,1 +1,1 @@
-import{An as e,O as t,c as n,et as r}from"./shared.js";function i({service:i,colour:a=n(i)}){return e(`a`,{class:a,href:t(i),title:r(i),children:r(i)})}export{i as t};
+import{c as e,jn as t,k as n,tt as r}from"./shared.js";function i({service:i,colour:a=e(i)}){return t(`a`,{class:a,href:n(i),title:r(i),children:r(i)})}export{i as t};

@@ -66,7 +66,7 @@ test('the finding on top of the services', async () => {
 test('the logs with a record open', async () => {
   await picture('logs', `/ui/logs?${await incident()}`, 860, async (page) => {
     await page.locator('.log li.e', { hasText: 'no rounding rule' }).first().locator('.time').click();
-    await page.locator('.record dl').waitFor();
+    await page.locator('.record dl').first().waitFor();
   });
 });
 

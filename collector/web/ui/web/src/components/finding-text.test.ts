@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { summariseFault, summarisePattern, whatOf } from './finding-text';
+import { briefly, summariseFault, summarisePattern, whatOf } from './finding-text';
 import type { Fault, NewPattern } from '../lib/findings';
 
 const figures = { spans: 200, affected: 50, errors: 90, slow: 0, p50_nano: 1e7, p95_nano: 1e8 };
@@ -82,4 +82,11 @@ test('a message links to its records over the counted time, and an exception tha
   expect(decodeURIComponent(summaryOf({}).href)).toBe(`/ui/logs${search}`);
   expect(summaryOf({ returned_in: 'spans' }).what).toBe('resolved exception is back: no disk');
   expect(decodeURIComponent(summaryOf({ returned_in: 'spans' }).href)).toBe(`/ui/traces${search}`);
+});
+
+test('a long error leaves room for the share of failures', () => {
+  const failing = (error: string) => briefly(whatOf(fault({ error, operations: ['GET /a'] })));
+  expect(failing('no disk')).toBe('no disk — 25% errors in GET /a');
+  expect(failing('x'.repeat(200))).toBe(`${'x'.repeat(63)}… — 25% errors in GET /a`);
+  expect(briefly('y'.repeat(200))).toBe('y'.repeat(200));
 });

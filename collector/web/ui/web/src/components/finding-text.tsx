@@ -253,6 +253,16 @@ export function whatOf(fault: Fault): string {
 
 const dashed = (...parts: (string | null | undefined)[]) => parts.filter(Boolean).join(' — ');
 
+const REASON_SHOWN = 64;
+
+/** Shortens a long error at the start of a headline, so that the share of failures after it fits on one line. */
+export function briefly(headline: string): string {
+  const end = headline.lastIndexOf(' — ');
+  const reason = [...headline.slice(0, Math.max(0, end))];
+  if (reason.length <= REASON_SHOWN) return headline;
+  return `${reason.slice(0, REASON_SHOWN - 1).join('')}…${headline.slice(end)}`;
+}
+
 /** Why spans fail, which a headline leads with. An incident file has only the type of an exception. */
 function reasonOf({ caller, detail, error, until }: Fault): string {
   if (detail?.kind === 'expired_leases') return text().leases(Boolean(until));

@@ -11,7 +11,7 @@ import { hasBadSpans, isFault } from '../lib/findings';
 import { isOpen, trackedRow, type IncidentList, type IncidentRow } from '../lib/incidents';
 import { sought } from '../lib/linked-row';
 import { useAlertsKey } from './alerts';
-import { summarise, toFault } from './finding-text';
+import { briefly, summarise, toFault } from './finding-text';
 import { text } from './incident-texts';
 import { Acknowledge, toTheMinute } from './incident-work';
 import { legible } from './message';
@@ -152,7 +152,9 @@ function Cells({ row, within }: { row: IncidentRow; within: Range }) {
         {place}
       </th>
       <td class="headline" title={typeof summary?.what === 'string' ? [summary.what, ...facts].join('\n') : undefined}>
-        <a href={fault ? toFault(fault, within) : (summary?.href ?? '')}>{summary?.what}</a>
+        <a href={fault ? toFault(fault, within) : (summary?.href ?? '')}>
+          {typeof summary?.what === 'string' ? briefly(summary.what) : summary?.what}
+        </a>
         {facts.length > 0 && <span> · {facts.join(', ')}</span>}
       </td>
       <td class="state" title={row.tracked ? state : text().untracked}>
