@@ -11,8 +11,8 @@ pub(crate) use alert::{AlertContext, build_alert, find_acknowledgement_text, is_
 pub use history::{EventKind, IncidentEvent, IncidentRecord};
 
 use crate::limits::{
-    AUTHOR_CHARS_MAX, HISTORY_BYTES_MAX, HISTORY_BYTES_PER_TENANT_MAX, INCIDENT_NOTES_MAX, INCIDENTS_BYTES_MAX,
-    NOTE_CHARS_MAX,
+    AUTHOR_CHARS_MAX, DELETE_DELAY, HISTORY_BYTES_MAX, HISTORY_BYTES_PER_TENANT_MAX, INCIDENT_NOTES_MAX,
+    INCIDENTS_BYTES_MAX, NOTE_CHARS_MAX,
 };
 use basics::{ByteReader, Disk, ErrorClass, StateFormat, StateLayout, TenantName, Timestamp};
 use findings::TrackedIncident;
@@ -113,8 +113,17 @@ impl Incidents {
 
     /// The newest state of a tenant's tracked incidents, whether it could be saved or not.
     pub(crate) fn stored(&self, tenant: &TenantName) -> Arc<Vec<StoredIncident>> {
-        let unsaved = self.unsaved.lock().get(tenant).cloned();
-        unsaved.unwrap_or_else(|| self.tracked.for_tenant(tenant).unwrap_or_default())
+        let saved = self.tracked.for_tenant(tenant).unwrap_or_default();
+        let Some(mut unsaved) = self.unsaved.lock().get(tenant).cloned() else { return saved };
+        // A person may have closed an incident as soon as saving worked again, before the watcher has caught up.
+        for closed in saved.iter().filter(|stored| stored.incident.is_dismissed) {
+            let is_same = |stored: &StoredIncident| stored.incident.id == closed.incident.id;
+            let is_open = |stored: &StoredIncident| stored.incident.closed.is_none();
+            if let Some(index) = unsaved.iter().position(|stored| is_same(stored) && is_open(stored)) {
+                Arc::make_mut(&mut unsaved)[index] = closed.clone();
+            }
+        }
+        unsaved
     }
 
     pub(crate) fn is_unsaved(&self, tenant: &TenantName) -> bool {
@@ -210,10 +219,17 @@ impl Incidents {
     }
 
     /// Deletes an ended incident with its texts and its notes. If its trouble goes on, it is found anew.
+    /// Fails during the first two minutes after its end.
     pub fn delete(&self, tenant: &TenantName, id: &str, now: Timestamp) -> Result<(), ApiError> {
-        let is_ended = |record: &IncidentRecord| record.incident.id == id && record.incident.closed.is_some();
-        if !self.records(tenant, now).iter().any(is_ended) {
+        let record = self.records(tenant, now).into_iter().rfind(|record| record.incident.id == id);
+        let Some(closed) = record.and_then(|record| record.incident.closed) else {
             return Err(ApiError::new(ErrorClass::NotFound, "no ended incident has this id; close an open one first"));
+        };
+        if now.since(closed) < DELETE_DELAY {
+            let minutes = DELETE_DELAY.as_secs() / 60;
+            let message =
+                format!("receivers are still being told of this incident's end; try again in {minutes} minutes");
+            return Err(ApiError::new(ErrorClass::Invalid, message));
         }
         // The history would take a tracked incident up again, so that goes first.
         self.tracked.change(tenant, |all| {

@@ -55,6 +55,8 @@ pub(crate) const SAVED_RULE_FOR_MINUTES_MAX: u16 = 1_440;
 pub(crate) const SAVED_RULE_ALERTS_MAX: usize = 10;
 /// The memory of all tenants' incidents. Beyond it changes are not saved, and alerts are still sent.
 pub(crate) const INCIDENTS_BYTES_MAX: u64 = 64 << 20;
+/// An ended incident cannot be deleted sooner, because the watcher must first send its end. One look can delay that by a minute.
+pub(crate) const DELETE_DELAY: Duration = Duration::from_secs(2 * 60);
 /// How long an incident stays in the history after it has ended: a little over a year, to compare with the last one.
 pub(crate) const HISTORY_KEPT: Duration = Duration::from_secs(400 * 86_400);
 /// The memory of one tenant's history, which is about a thousand incidents. Beyond it the oldest expire early.

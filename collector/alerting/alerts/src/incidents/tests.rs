@@ -198,10 +198,24 @@ fn a_refused_change_says_why_and_changes_nothing() {
 fn an_ended_incident_can_be_deleted_and_stays_deleted() {
     let incidents = open(&disk());
     watch(&incidents, &[resolved(incident("pay-1", 1), 5), incident("pay-2", 2)], 5);
-    assert!(incidents.delete(&tenant(), "pay-2", minute(6)).is_err());
-    incidents.delete(&tenant(), "pay-1", minute(6)).unwrap();
-    incidents.update_history(&tenant(), minute(7)).unwrap();
-    assert_eq!(timeline(&incidents, 7), ["2 opened warning"]);
+    assert!(incidents.delete(&tenant(), "pay-2", minute(7)).is_err());
+    let too_early = incidents.delete(&tenant(), "pay-1", minute(6)).unwrap_err().into_parts().1;
+    assert!(too_early.starts_with("receivers are still being told"), "{too_early}");
+    incidents.delete(&tenant(), "pay-1", minute(7)).unwrap();
+    incidents.update_history(&tenant(), minute(8)).unwrap();
+    assert_eq!(timeline(&incidents, 8), ["2 opened warning"]);
+}
+
+#[test]
+fn an_incident_that_is_closed_after_a_failed_save_stays_closed() {
+    let incidents = open(&disk());
+    watch(&incidents, &[incident("pay-1", 1)], 1);
+    let mut unsaved = incidents.stored(&tenant()).to_vec();
+    unsaved.push(StoredIncident { incident: incident("pay-2", 2), ..unsaved[0].clone() });
+    incidents.set_unsaved(&tenant(), Some(unsaved));
+    incidents.dismiss(&tenant(), "pay-1", &author("mina", 3)).unwrap();
+    let ends: Vec<_> = incidents.for_tenant(&tenant()).iter().map(|incident| incident.closed).collect();
+    assert_eq!(ends, [Some(minute(3)), None]);
 }
 
 #[test]
