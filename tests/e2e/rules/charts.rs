@@ -5,7 +5,7 @@ use super::{send, send_errors};
 use serde_json::{Value, json};
 use std::fs;
 use std::process::Command;
-use std::time::Duration;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use testkit::DEADLINE;
 use testkit::http_client::{HttpConnection, percent_encoded};
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
@@ -66,6 +66,82 @@ fn a_dashboard_is_applied_provisioned_exported_and_kept_across_a_kill() {
     assert!(command(&process, &["dashboards", "show", "Orders"]).contains("order.type:gift"));
     command(&process, &["dashboards", "delete", "Orders"]);
     wait_for(&json!(["Team"]), || names(&process));
+}
+
+/// Sends a record for each combination of a service, a level, an attribute and a body, each of which may be missing.
+fn send_combinations(process: &OutriggerProcess) -> usize {
+    let text = |key: &str, value: &str| json!({ "key": key, "value": { "stringValue": value } });
+    let nanos = (SystemTime::now().duration_since(UNIX_EPOCH).unwrap() - Duration::from_secs(5)).as_nanos().to_string();
+    let mut records = Vec::new();
+    for severity in [0, 9, 17] {
+        for attributes in [vec![], vec![text("user", "anna")], vec![text("user", "jun"), text("size", "7")]] {
+            for body in ["paid late", r#"{"code":503,"user":"anna"}"#, r#"{"code":200}"#] {
+                let body = json!({ "stringValue": body });
+                records.push(
+                    json!({ "timeUnixNano": nanos, "severityNumber": severity, "attributes": attributes, "body": body }),
+                );
+            }
+        }
+    }
+    let resources = [
+        vec![],
+        vec![text("service.name", "cart"), text("k8s.namespace.name", "shop")],
+        vec![text("service.name", "cart"), text("k8s.namespace.name", "admin")],
+        vec![text("service.name", "mail")],
+    ];
+    let count = resources.len() * records.len();
+    let logs =
+        resources.map(|all| json!({ "resource": { "attributes": all }, "scopeLogs": [{ "logRecords": records }] }));
+    let body = json!({ "resourceLogs": logs }).to_string();
+    let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
+    let response = connection.request("POST", "/v1/logs", &[("content-type", "application/json")], body.as_bytes());
+    assert_eq!(response.unwrap().status, 200);
+    count
+}
+
+/// The last column of a search's rows, sorted.
+fn searched_values(process: &OutriggerProcess, query: &str) -> Vec<String> {
+    let result = read(process.web, &format!("/api/v1/logs/query?q={}", percent_encoded(query)));
+    let rows = result["rows"].as_array().unwrap();
+    let mut values: Vec<String> = rows.iter().map(|row| row.as_array().unwrap().last().unwrap().to_string()).collect();
+    values.sort();
+    values
+}
+
+#[test]
+fn exported_searches_of_logs_give_the_results_of_their_panels() {
+    const QUERIES: [&str; 12] = [
+        "NOT level:* | stats count()",
+        "level:* NOT user:* | stats count() by level",
+        "NOT service:* | stats count()",
+        "service:* level>=warn | stats count() by service",
+        "service:cart.shop | stats count()",
+        "NOT service:cart.shop | stats count()",
+        "service=cart.admin OR user=jun | stats count()",
+        "user=anna body.code>=500 | stats count()",
+        "late NOT (service=mail OR level=error) | stats count() by user",
+        "size>5 | stats max(size) by service",
+        "* | top 5 user",
+        "service=cart | top 5 level",
+    ];
+    let dir = tempfile::tempdir().unwrap();
+    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
+    let count = send_combinations(&process);
+    wait_for(&json!([count.to_string()]), || json!(searched_values(&process, "* | stats count()")));
+    let panels = QUERIES.map(|query| json!({ "title": query, "language": "logs", "kind": "table", "query": query }));
+    let file = dir.path().join("all.yaml");
+    fs::write(&file, json!({ "name": "All", "panels": panels }).to_string()).unwrap();
+    command(&process, &["dashboards", "apply", file.to_str().unwrap()]);
+    let exported: Value =
+        serde_json::from_str(&command(&process, &["dashboards", "export", "All", "--format", "grafana"])).unwrap();
+    for (index, query) in QUERIES.into_iter().enumerate() {
+        let logql = exported["panels"][index]["targets"][0]["expr"].as_str().expect(query).replace("$__range", "1h");
+        let result = read(process.web, &format!("/loki/api/v1/query?query={}", percent_encoded(&logql)));
+        let series = result["data"]["result"].as_array().unwrap();
+        let mut values: Vec<&str> = series.iter().map(|series| series["value"][1].as_str().unwrap()).collect();
+        values.sort_unstable();
+        assert_eq!(values, searched_values(&process, query), "{query} as {logql}");
+    }
 }
 
 #[test]

@@ -14,8 +14,9 @@ use crate::dashboard::{Dashboard, Keyword, Overlay, Panel, PanelKind, PanelLangu
 use crate::responses::{DashboardExport, PanelNote};
 use crate::validation::parse_search;
 use measure::{Period, Translation};
-use model::{Environment, Filter, Pipe, Signal};
+use model::{Environment, Field, Filter, Pipe, Signal, StatGroup};
 use serde_json::{Value, json};
+use std::time::Duration;
 
 /// The version of the model that the dashboards in dashboards/ use too.
 const SCHEMA_VERSION: u32 = 39;
@@ -24,14 +25,19 @@ const GRID_COLUMNS: u32 = 24;
 const GRID_ROWS_PER_ROW: u32 = 8;
 /// The rows of a list of records or traces, as in the web UI.
 const LIST_ROWS: u32 = 50;
+/// The time buckets of a chart, as in the web UI. More are widened.
+const BUCKETS_MAX: u32 = 360;
+const LAST_VALUES_ONLY: &str =
+    "the table has only the last values, of the series that still exist at the end of the range";
 
 /// Translates a dashboard.
 pub(crate) fn export(dashboard: &Dashboard) -> DashboardExport {
     let environment = (!dashboard.environment.is_empty()).then(|| Environment(dashboard.environment.as_str().into()));
+    let range = basics::quantity::parse_duration(&dashboard.since).unwrap_or_default();
     let mut notes = Vec::new();
     let mut panels = Vec::new();
     for ((id, panel), position) in (1..).zip(&dashboard.panels).zip(grid_positions(&dashboard.panels)) {
-        let translated = translate(panel, environment.as_ref());
+        let translated = translate(panel, environment.as_ref(), range);
         let is_translated = translated.is_ok();
         let (mut exported, messages) = translated.unwrap_or_else(|reason| (placeholder(panel, &reason), vec![reason]));
         exported["id"] = json!(id);
@@ -105,10 +111,15 @@ fn grid_positions(panels: &[Panel]) -> Vec<Value> {
 }
 
 /// Returns Grafana's panel and the ways in which it differs, or the reason why there is none.
-fn translate(panel: &Panel, environment: Option<&Environment>) -> Result<(Value, Vec<String>), String> {
+fn translate(
+    panel: &Panel,
+    environment: Option<&Environment>,
+    range: Duration,
+) -> Result<(Value, Vec<String>), String> {
     let (mut exported, notes) = match panel.language.signal() {
+        None if panel.kind == PanelKind::Table => (promql_panel(panel, environment), vec![LAST_VALUES_ONLY.to_owned()]),
         None => (promql_panel(panel, environment), Vec::new()),
-        Some(signal) => search_panel(panel, signal, environment)?,
+        Some(signal) => search_panel(panel, signal, environment, range)?,
     };
     let source = DataSource::from_language(panel.language);
     exported["datasource"] = json!({ "type": source.plugin, "uid": format!("${{{}}}", source.variable) });
@@ -160,6 +171,7 @@ fn search_panel(
     panel: &Panel,
     signal: Signal,
     environment: Option<&Environment>,
+    range: Duration,
 ) -> Result<(Value, Vec<String>), String> {
     let (filter, mut pipes) = parse_search(&panel.query, signal)?;
     let mut conditions = vec![filter];
@@ -168,7 +180,14 @@ fn search_panel(
         conditions.push(condition.clone());
         pipes.remove(0);
     }
-    let filter = Filter::And(conditions);
+    // `top` skips the records that lack its field, while both languages would make a group of them.
+    if let [Pipe::Top { field, .. }] = pipes.as_slice()
+        && (signal == Signal::Logs || matches!(field, Field::Attribute(_) | Field::Scoped(..)))
+    {
+        conditions.push(Filter::Exists(field.clone()));
+    }
+    widen_buckets(&mut pipes, range);
+    let filter = conditions::with_qualified_services(Filter::And(conditions));
     let Translation { query, period, unit, notes } = match signal {
         Signal::Logs => loki::translate(panel, &filter, &pipes)?,
         Signal::Spans => tempo::translate(panel, &filter, &pipes)?,
@@ -190,6 +209,17 @@ fn search_panel(
     let mut exported = visualization(panel.kind, unit);
     exported["targets"] = json!([target]);
     Ok((exported, notes))
+}
+
+/// Multiplies the width of time buckets of which the range would have too many.
+fn widen_buckets(pipes: &mut [Pipe], range: Duration) {
+    let Some(Pipe::Stats { groups, .. }) = pipes.first_mut() else { return };
+    for group in groups {
+        if let StatGroup::TimeBucket(step) = &mut group.by {
+            let factor = (range / BUCKETS_MAX).as_nanos().div_ceil(step.width.as_nanos().max(1));
+            step.width = step.width.saturating_mul(u32::try_from(factor.max(1)).unwrap_or(u32::MAX));
+        }
+    }
 }
 
 /// Grafana's panel for a kind, without its queries.

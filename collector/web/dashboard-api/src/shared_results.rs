@@ -3,7 +3,7 @@
 //! A request opts in with the header `X-Outrigger-Max-Age`, the age in seconds of the oldest result that it accepts.
 //!
 //! Always true:
-//! - a response is shared only among callers with the same tenant, scopes and environment;
+//! - a response is shared only among callers with the same tenant, scopes, environment and accepted formats;
 //! - of equal requests one runs at a time, and the others wait for its response;
 //! - errors are never shared, and a result's age counts from when its query began;
 //! - results are charged to the memory budget.
@@ -156,7 +156,9 @@ async fn sharing_terms(parts: &mut Parts) -> Option<(String, Duration)> {
         return None;
     }
     let access = Access::from_request_parts(parts, &()).await.ok()?;
-    let key = format!("{} {:?} {:?} {}", access.tenant(), access.caller().scopes, access.environment(), parts.uri);
+    let formats = Vec::from_iter(parts.headers.get_all(header::ACCEPT));
+    let scopes = &access.caller().scopes;
+    let key = format!("{} {scopes:?} {:?} {formats:?} {}", access.tenant(), access.environment(), parts.uri);
     Some((key, Duration::from_secs(seconds).min(RESULT_AGE_MAX)))
 }
 

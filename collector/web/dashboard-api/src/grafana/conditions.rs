@@ -49,6 +49,22 @@ pub(super) fn conjuncts(filter: &Filter) -> Vec<&Filter> {
     }
 }
 
+/// Lets `service:cart.shop` also match the service `cart` in the namespace `shop`, which only an equality does in both languages.
+pub(super) fn with_qualified_services(filter: Filter) -> Filter {
+    match filter {
+        Filter::And(parts) => Filter::And(parts.into_iter().map(with_qualified_services).collect()),
+        Filter::Or(parts) => Filter::Or(parts.into_iter().map(with_qualified_services).collect()),
+        Filter::Not(inner) => Filter::Not(Box::new(with_qualified_services(*inner))),
+        Filter::Text { ref target, ref term }
+            if target_field(target) == Some(&Field::Service) && term.text.contains(['.', '/']) =>
+        {
+            let qualified = Filter::Equals { field: Field::Service, value: term.text.to_lowercase().into() };
+            Filter::Or(vec![filter, qualified])
+        }
+        other => other,
+    }
+}
+
 /// Matches the records of an environment.
 pub(super) fn environment_filter(Environment(name): &Environment) -> Filter {
     let fields = ENVIRONMENT_KEYS.map(|key| Field::Attribute(key.into()));

@@ -3,11 +3,13 @@
 use super::conditions::{Test, conjuncts, containing, operator, quoted, simple_test, unsupported};
 use super::measure::{Measure, Period, Translation};
 use crate::dashboard::{Panel, PanelKind};
-use logql::{DETECTED_LEVEL, SERVICE_NAME, sanitized};
-use model::{Field, Filter, Pipe, RecordField, Signal, StatFunction};
+use logql::{DETECTED_LEVEL, SERVICE_NAME, UNKNOWN_LEVEL, sanitized};
+use model::{Field, Filter, Pipe, RecordField, Signal, StatFunction, UNNAMED_SERVICE};
 
 const LINE_ONLY: &str = "words are searched in the line, and not in its attributes";
-const JSON_ONLY: &str = "fields of the body are read only from JSON lines";
+const JSON_ONLY: &str =
+    "fields of the body are read only from JSON lines, and an attribute of the same name hides them";
+const NUMBERS_ONLY: &str = "values with a unit, such as 12ms, are left out";
 
 /// Collects what the parts of a query need.
 #[derive(Default)]
@@ -16,6 +18,8 @@ struct Translator {
     reads_body: bool,
     /// A text that is searched anywhere has become a line filter.
     has_free_text: bool,
+    /// A function takes the values of a label.
+    unwraps: bool,
 }
 
 /// Translates a panel, or says why that is impossible.
@@ -36,6 +40,7 @@ pub(super) fn translate(panel: &Panel, filter: &Filter, pipes: &[Pipe]) -> Resul
     };
     notes.extend(translator.has_free_text.then(|| LINE_ONLY.to_owned()));
     notes.extend(translator.reads_body.then(|| JSON_ONLY.to_owned()));
+    notes.extend(translator.unwraps.then(|| NUMBERS_ONLY.to_owned()));
     let period = measure.map_or(Period::Automatic, |measure| measure.period);
     Ok(Translation { query, period, unit: "short", notes })
 }
@@ -57,6 +62,7 @@ impl Translator {
             }
         };
         let unwrapped = field.map(|field| self.required_label(field)).transpose()?;
+        self.unwraps = unwrapped.is_some();
         let unwrap = unwrapped.map_or(String::new(), |label| format!(" | unwrap {label} | __error__=\"\""));
         let range = match measure.period {
             Period::Automatic => "$__auto".to_owned(),
@@ -69,11 +75,13 @@ impl Translator {
         Ok(measure.top.map_or(grouped.clone(), |count| format!("topk({count}, {grouped})")))
     }
 
-    /// The selector, then the line filters, and then the filters of labels.
+    /// The selector, then the line filters, and then the filters of labels. Those that read no body come before the parser,
+    /// or a field of the body would stand in for a missing attribute.
     fn log_query(&mut self, filter: &Filter) -> Result<String, String> {
         let mut service = None;
         let mut line_filters = String::new();
         let mut label_filters = String::new();
+        let mut body_filters = String::new();
         for condition in conjuncts(filter) {
             if service.is_none()
                 && let Filter::Equals { field: Field::Service, value } = condition
@@ -82,15 +90,18 @@ impl Translator {
             } else if let Some(line_filter) = self.line_filter(condition) {
                 line_filters.push_str(&line_filter);
             } else {
-                let test = self
+                let mut part = Translator::default();
+                let test = part
                     .label_filter(condition, Polarity::Plain)
                     .ok_or_else(|| unsupported(condition, Signal::Logs))?;
-                label_filters.push_str(&format!(" | {test}"));
+                self.reads_body |= part.reads_body;
+                let filters = if part.reads_body { &mut body_filters } else { &mut label_filters };
+                filters.push_str(&format!(" | {test}"));
             }
         }
         let service = service.unwrap_or_else(|| "=~\".+\"".to_owned());
         let parser = if self.reads_body { " | json" } else { "" };
-        Ok(format!("{{{SERVICE_NAME}{service}}}{line_filters}{parser}{label_filters}"))
+        Ok(format!("{{{SERVICE_NAME}{service}}}{line_filters}{label_filters}{parser}{body_filters}"))
     }
 
     fn line_filter(&mut self, condition: &Filter) -> Option<String> {
@@ -127,13 +138,14 @@ impl Translator {
             }
             _ => {
                 let (field, test) = simple_test(condition)?;
-                let label = self.label(field?)?;
+                let field = field?;
+                let label = self.label(field)?;
                 let (equals, matches, differs) = if is_negated { ("!=", "!~", "=") } else { ("=", "=~", "!=") };
                 match test {
                     Test::Equals(value) => Some(format!("{label}{equals}{}", quoted(&value))),
                     Test::MatchesWhole(pattern) => Some(format!("{label}{matches}{}", quoted(&pattern))),
                     Test::Contains(pattern) => Some(format!("{label}{matches}{}", quoted(&containing(&pattern)))),
-                    Test::Exists => Some(format!("{label}{differs}\"\"")),
+                    Test::Exists => Some(format!("{label}{differs}{}", quoted(missing_value(field)))),
                     // The negation would have to pass the values that are no numbers.
                     Test::Compare(..) if is_negated => None,
                     Test::Compare(comparison, value) => Some(format!("{label} {} {value}", operator(comparison))),
@@ -163,6 +175,17 @@ impl Translator {
             | Field::Scoped(..) => Some(sanitized(&field.column_name()).into_owned()),
             Field::Time | Field::Body | Field::Record(_) => None,
         }
+    }
+}
+
+/// The value of a field's label in a record that lacks the field.
+fn missing_value(field: &Field) -> &'static str {
+    if *field == Field::Level {
+        UNKNOWN_LEVEL
+    } else if *field == Field::Service {
+        UNNAMED_SERVICE
+    } else {
+        ""
     }
 }
 

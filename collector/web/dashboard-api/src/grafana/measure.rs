@@ -59,7 +59,7 @@ impl Measure {
         };
         let drawn = columns.iter().find(|column| panel.columns.first() == Some(&column.column().column_name()));
         let column = drawn.or(columns.first()).ok_or_else(|| unsupported_pipes(signal))?;
-        if columns.len() > 1 && panel.kind == PanelKind::Table {
+        if columns.len() > 1 && (panel.kind == PanelKind::Table || drawn.is_none()) {
             notes.push(format!("of the functions, only `{}` is shown", column.function.name()));
         }
         let mut measure =

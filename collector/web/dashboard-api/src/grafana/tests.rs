@@ -71,7 +71,12 @@ fn searches_of_spans_become_traceql() {
     );
     check("spans", "chart", "* | stats p95(duration) by name, 1m", "{} | quantile_over_time(duration, 0.95) by (name)");
     check("spans", "traces", "parent_span_id:*", "{ !(nestedSetParent < 0) }");
-    check("spans", "table", "* | top 5 db.system", "{} | count_over_time() by (.db.system) | topk(5)");
+    check(
+        "spans",
+        "table",
+        "* | top 5 db.system",
+        "{ .db.system != nil } | count_over_time() by (.db.system) | topk(5)",
+    );
 }
 
 #[test]
@@ -86,6 +91,24 @@ fn what_cannot_be_translated_is_named() {
         "* | stats count() as n by name | where n > 5",
         "only `where`, then one `stats` or `top`, and then `sort` and `limit` can be translated to TraceQL",
     );
+}
+
+#[test]
+fn differences_have_notes_and_long_ranges_get_wider_buckets() {
+    let panels = [
+        json!({ "title": "a", "language": "logs", "kind": "chart", "query": "* | stats p50(took), p99(took) by 1m" }),
+        json!({ "title": "b", "language": "promql", "kind": "table", "query": "up" }),
+    ];
+    let yaml = json!({ "name": "a", "since": "2w", "panels": panels }).to_string();
+    let (model, notes) = exported(&Dashboard::from_yaml("a", &yaml).unwrap());
+    assert_eq!(model["panels"][0]["targets"][0]["step"], format!("{}ms", 56 * 60_000));
+    let messages: Vec<&str> = notes.iter().map(|note| note.message.as_str()).collect();
+    let want = [
+        "of the functions, only `p50(took)` is shown",
+        "values with a unit, such as 12ms, are left out",
+        LAST_VALUES_ONLY,
+    ];
+    assert_eq!(messages, want);
 }
 
 #[test]

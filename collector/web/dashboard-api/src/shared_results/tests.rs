@@ -74,13 +74,14 @@ async fn equal_requests_share_one_run_while_it_is_young_enough() {
 
 #[tokio::test]
 async fn nothing_is_shared_across_tenants_rights_or_environments_or_without_consent() {
-    let others: [fn(&mut Request); 6] = [
+    let others: [fn(&mut Request); 7] = [
         |request| drop(request.extensions_mut().insert(Caller { tenant: "bank".parse().unwrap(), ..caller() })),
         |request| {
             drop(request.extensions_mut().insert(Caller { scopes: Scopes::from_iter([Scope::Ingest]), ..caller() }))
         },
         |request| drop(request.extensions_mut().remove::<Caller>()),
         |request| drop(request.headers_mut().insert("x-outrigger-environment", "qa".parse().unwrap())),
+        |request| drop(request.headers_mut().insert(header::ACCEPT, "application/x-ndjson".parse().unwrap())),
         |request| drop(request.headers_mut().remove(MAX_AGE_HEADER)),
         |request| *request.method_mut() = Method::POST,
     ];
