@@ -19,7 +19,8 @@ use insights::ExceptionGroup;
 use insights::query_text::one_of;
 use model::TimeRange;
 
-/// Most returned groups that one search reports. The next search finds the others.
+/// Most returned groups that one search reports for the first time, and most that it reports again. So the next search finds
+/// the others.
 const RETURNED_MAX: usize = 10;
 /// A log pattern is that of some groups if they have this share of its records. Only the most frequent ones are counted.
 const COVERED_SHARE: f64 = 0.9;
@@ -54,17 +55,22 @@ pub(crate) fn apply(
     let range = context.request.range;
     let mut accounted = Vec::new();
     let mut returned = Vec::new();
+    let mut new_count = 0;
+    let mut known_count = 0;
     for group in groups {
         let Some(triage) = find_triage(sources, group) else { continue };
+        let is_new = matches!(triage.decision, Decision::Resolved { returned: None, .. });
+        let count = if is_new { &mut new_count } else { &mut known_count };
         match triage.state(Some(group), range.end) {
             TriageState::Open | TriageState::Resolved => {}
             TriageState::Ignored => accounted.push(group),
             TriageState::Returned if was_reported_before(triage, range) => {}
-            TriageState::Returned if returned.len() == RETURNED_MAX => context.has_more = true,
+            TriageState::Returned if *count == RETURNED_MAX => context.has_more = true,
             TriageState::Returned => {
                 let Some(finding) = find_return(context, sources, group, triage)? else { continue };
                 accounted.push(group);
                 returned.push(finding);
+                *count += 1;
             }
         }
     }
