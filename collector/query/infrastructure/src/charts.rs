@@ -1,7 +1,7 @@
 //! Writes the PromQL for the charts of a host, a workload or some pods, under the names and labels that their series have.
 
 use crate::measurement::{Detail, Measurement, Source, Subject};
-use crate::object::{container_labels, label_in, name_labels, quoted, scope_matchers};
+use crate::object::{container_labels, label_in, name_labels, namespace_labels, quoted, scope_matchers};
 use crate::timeline::Timeline;
 use std::collections::BTreeSet;
 
@@ -37,6 +37,10 @@ pub struct ChartQuery {
     pub measurement: Measurement,
     /// PromQL.
     pub query: String,
+    /// The same for a panel or an alert. It also selects the pods that are not charted, and those of later rollouts.
+    pub lasting_query: String,
+    /// The namespace of its series; empty for those of a host.
+    pub namespace: String,
     /// The labels of its result, which name the lines.
     pub legend: Vec<&'static str>,
 }
@@ -45,13 +49,14 @@ pub struct ChartQuery {
 struct Group {
     source: &'static Source,
     scope: Vec<String>,
+    namespace: String,
     name_label: Option<&'static str>,
     legend: Vec<&'static str>,
     names: BTreeSet<String>,
 }
 
-/// The charts that show these series.
-pub(crate) fn charts(timelines: &[&Timeline]) -> Vec<Chart> {
+/// The charts that show these series. `successors` is a pattern for the pods that they stand for, if they stand for any.
+pub(crate) fn charts(timelines: &[&Timeline], successors: Option<&str>) -> Vec<Chart> {
     let mut charts = Vec::new();
     for (name, unit, measurements) in CHARTS {
         let mut groups: Vec<Group> = Vec::new();
@@ -61,7 +66,8 @@ pub(crate) fn charts(timelines: &[&Timeline]) -> Vec<Chart> {
             }
         }
         if !groups.is_empty() {
-            charts.push(Chart { name, unit, queries: groups.into_iter().map(Group::into_query).collect() });
+            let queries = groups.into_iter().map(|group| group.into_query(successors)).collect();
+            charts.push(Chart { name, unit, queries });
         }
     }
     charts
@@ -88,12 +94,15 @@ fn add(groups: &mut Vec<Group>, timeline: &Timeline) {
         (_, Detail::Label(label)) => vec![label],
         _ => Vec::new(),
     };
-    groups.push(Group { source, scope, name_label, legend, names: BTreeSet::from_iter(name) });
+    let namespace = label_in(labels, namespace_labels(vocabulary)).map_or("", |label| labels.get(label));
+    let is_of_host = matches!(source.subject, Subject::Host | Subject::Node);
+    let namespace = if is_of_host { String::new() } else { namespace.to_owned() };
+    groups.push(Group { source, scope, namespace, name_label, legend, names: BTreeSet::from_iter(name) });
 }
 
 impl Group {
-    fn into_query(self) -> ChartQuery {
-        let mut matchers = self.scope;
+    fn into_query(self, successors: Option<&str>) -> ChartQuery {
+        let mut matchers = Vec::new();
         match (self.name_label, self.names.first()) {
             (Some(label), Some(only)) if self.names.len() == 1 => matchers.push(format!("{label}={}", quoted(only))),
             (Some(label), _) => {
@@ -103,16 +112,28 @@ impl Group {
             // This is the host without a name.
             (None, _) => matchers.extend(["instance=\"\"".to_owned(), "k8s_node_name=\"\"".to_owned()]),
         }
+        let query = self.query(&matchers);
+        let lasting_query = match (self.source.subject, self.name_label, successors) {
+            (Subject::Pod | Subject::Container, Some(label), Some(pattern)) => {
+                self.query(&[format!("{label}=~{}", quoted(pattern))])
+            }
+            _ => query.clone(),
+        };
+        let Group { source, namespace, legend, .. } = self;
+        ChartQuery { measurement: source.measurement, query, lasting_query, namespace, legend }
+    }
+
+    /// The PromQL for the series in its scope that have these matchers.
+    fn query(&self, matchers: &[String]) -> String {
         // Copies of a series, and the runs of one container, are one line.
         let grouping =
             if self.legend.is_empty() { String::new() } else { format!(" by ({}) ", self.legend.join(", ")) };
-        let query = format!("max{grouping}({})", self.source.query(&matchers));
-        ChartQuery { measurement: self.source.measurement, query, legend: self.legend }
+        format!("max{grouping}({})", self.source.query(&[self.scope.as_slice(), matchers].concat()))
     }
 }
 
 /// A regular expression for exactly this name.
-fn escape(name: &str) -> String {
+pub(crate) fn escape(name: &str) -> String {
     let mut pattern = String::new();
     for character in name.chars() {
         if r"\.+*?()|[]{}^$".contains(character) {

@@ -12,6 +12,7 @@ use crate::problem::{Certainty, Problem};
 use crate::reader::{ALL, Readings};
 use crate::restarts::whole;
 use crate::services::Services;
+use crate::successors::successors_pattern;
 use crate::timeline::{Stretch, Timeline};
 use model::{LabelSet, SeriesError, TimeRange};
 use std::cmp::Reverse;
@@ -426,7 +427,7 @@ impl Inspection<'_> {
         let all = [&self.cpu, &self.memory, &self.disk_bytes].into_iter().chain(&further);
         let timelines: Vec<&Timeline> =
             all.flat_map(|readings| readings.of(&host.id)).map(|(_, timeline)| timeline).collect();
-        details.charts = charts(&timelines);
+        details.charts = charts(&timelines, None);
         details.disks = host.disks.clone();
         Ok(())
     }
@@ -461,7 +462,9 @@ impl Inspection<'_> {
         let volumes = claims.iter().flat_map(|claim| self.volume_bytes.of(claim));
         details.disks = self.disks(volumes, &self.volume_inodes);
         timelines.extend(claims.iter().filter_map(|claim| self.volume_bytes.get(claim)).take(CHARTED_PODS_MAX));
-        details.charts = charts(&timelines);
+        let successors = successors_pattern(pods.iter().map(|pod| (&*pod.id.name, Some(&*pod.workload.name))));
+        let is_one_pod = matches!(target, Target::Pod { .. });
+        details.charts = charts(&timelines, (!is_one_pod).then_some(successors.as_str()));
         Ok(())
     }
 }

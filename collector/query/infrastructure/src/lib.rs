@@ -23,6 +23,7 @@ mod problem;
 mod reader;
 mod restarts;
 mod services;
+mod successors;
 mod timeline;
 
 pub use charts::{Chart, ChartQuery};
@@ -34,6 +35,7 @@ pub use pods::{Container, Pod, PodState, Restart, Usage};
 pub use problem::{Certainty, Facts, Problem, ProblemKind};
 pub use reader::Metrics;
 pub use services::Services;
+pub use successors::successors_pattern;
 
 #[cfg(test)]
 mod tests;

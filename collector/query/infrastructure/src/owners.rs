@@ -8,8 +8,8 @@ use model::LabelSet;
 use std::collections::HashSet;
 
 /// The longest generated name of a pod, and the part of it that is left for the name of its controller.
-const POD_NAME_BYTES_MAX: usize = 63;
-const POD_PREFIX_BYTES_MAX: usize = 58;
+pub(crate) const POD_NAME_BYTES_MAX: usize = 63;
+pub(crate) const POD_PREFIX_BYTES_MAX: usize = 58;
 /// The labels that OpenTelemetry's processor `k8s_attributes` adds, the outermost owner first.
 const OWNER_LABELS: [(&str, &str); 6] = [
     ("k8s_deployment_name", "Deployment"),

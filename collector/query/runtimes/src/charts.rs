@@ -44,7 +44,7 @@ pub struct Chart {
     pub limits: Vec<Line>,
     /// How many lower lines are left out.
     pub omitted: usize,
-    /// The PromQL of the lines, for all instances.
+    /// The PromQL of the lines, for all instances, including those of later rollouts.
     pub query: String,
     /// The same for the limits; empty without any.
     pub limit_query: String,

@@ -108,7 +108,7 @@ pub fn inspect(stores: Stores<'_>, request: Request<'_>, guard: &QueryGuard) -> 
     let grid = Grid::new(range);
     let watch = guard.for_series();
     let reader = Reader { source: stores.metrics, watch: &watch, grid };
-    let measured = reader.read_service(service, &processes)?;
+    let measured = reader.read_service(service, &processes, &pods.pods)?;
     let language_of_metrics = measured.language;
     let addresses = if has_spans && needs_addresses(&processes, &measured) {
         find_addresses(stores.spans, service, range, guard)?

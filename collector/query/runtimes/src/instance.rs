@@ -85,7 +85,11 @@ impl Instance {
             limit: limits.get(pool).and_then(|values| latest(values)),
             values,
         });
-        let fullest = pools.max_by(|left, right| left.share().total_cmp(&right.share()));
+        let fullest = pools.max_by(|left, right| {
+            // Pools without a limit have equal shares.
+            let by_use = left.used.unwrap_or(0.0).total_cmp(&right.used.unwrap_or(0.0));
+            left.share().total_cmp(&right.share()).then(by_use)
+        });
         fullest.unwrap_or(Usage { values: Vec::new(), used: None, limit: None })
     }
 

@@ -19,3 +19,5 @@ pub(crate) const ADDRESSES_MAX: usize = 10_000;
 pub(crate) const STEP_RESTARTS_MAX: usize = 100;
 /// The memory of a process or a series, besides its durations or values.
 pub(crate) const ENTRY_CHARGE_BYTES: u64 = 1_024;
+/// The window of a rate in a panel or an alert. That of a chart grows with its range, which would hide a short storm.
+pub(crate) const LASTING_WINDOW_S: i64 = 120;

@@ -12,8 +12,8 @@ use model::SeriesError;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-/// A series of a container, with its query.
-type ContainerSeries = HashMap<(Measurement, String, String), (Arc<str>, Values)>;
+/// The series of containers, each with its lasting query. The key has the namespace, the pod and the container.
+type ContainerSeries = HashMap<(Measurement, [String; 3]), (Arc<str>, Values)>;
 
 /// An SDK that knows nothing of Kubernetes still has the pod's name as that of its host.
 pub(crate) fn infer_pods(processes: &mut [Process], pods: &[Pod]) {
@@ -98,10 +98,10 @@ fn read_containers(details: &Details, reader: &Reader<'_>) -> Result<ContainerSe
             _ => continue,
         };
         let [pod_label, container_label] = chart_query.legend[..] else { continue };
-        let query: Arc<str> = chart_query.query.as_str().into();
-        for (labels, values) in reader.evaluate(&query)? {
-            let key = (measurement, labels.get(pod_label).to_owned(), labels.get(container_label).to_owned());
-            series.insert(key, (query.clone(), values));
+        let lasting: Arc<str> = chart_query.lasting_query.as_str().into();
+        for (labels, values) in reader.evaluate(&chart_query.query)? {
+            let names = [chart_query.namespace.as_str(), labels.get(pod_label), labels.get(container_label)];
+            series.insert((measurement, names.map(str::to_owned)), (lasting.clone(), values));
         }
     }
     Ok(series)
@@ -118,15 +118,15 @@ fn container_readings(
         (Measurement::MemoryLimit, container.memory.limit),
         (Measurement::Cpu, container.cpu.used),
     ];
+    let names = [&*pod.id.namespace, &*pod.id.name, &*container.name].map(str::to_owned);
     let mut readings = Vec::new();
     for (measurement, present) in figures {
         // Only the worst pods of a large service are charted. The others have just their present figure.
-        let (query, mut values) =
-            match series.remove(&(measurement, pod.id.name.to_string(), container.name.to_string())) {
-                Some(found) => found,
-                None if present.is_some() => (Arc::from(""), reader.grid.times().map(|_| None).collect()),
-                None => continue,
-            };
+        let (query, mut values) = match series.remove(&(measurement, names.clone())) {
+            Some(found) => found,
+            None if present.is_some() => (Arc::from(""), reader.grid.times().map(|_| None).collect()),
+            None => continue,
+        };
         // A query repeats the last sample of a killed container for minutes, and the present figure does not.
         if let Some(last) = values.last_mut()
             && (present.is_some() || has_ended(pod))

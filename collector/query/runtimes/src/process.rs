@@ -57,7 +57,7 @@ pub(crate) struct Reading {
     pub(crate) measurement: Measurement,
     /// The lowest is preferred.
     pub(crate) rank: usize,
-    /// The PromQL that returned it, among the series of other processes.
+    /// The PromQL that returns it among the series of other processes, and of those that will replace them.
     pub(crate) query: Arc<str>,
     /// The name of a connection pool; otherwise empty.
     pub(crate) pool: String,

@@ -5,9 +5,10 @@
 //! Start at [`Reader::read_service`].
 
 use crate::grid::{Grid, Values};
-use crate::limits::{ENTRY_CHARGE_BYTES, LOOKBACK_MS, MINUTE_MS, NAMED_TARGETS_MAX, SECOND_MS};
+use crate::limits::{ENTRY_CHARGE_BYTES, LASTING_WINDOW_S, LOOKBACK_MS, MINUTE_MS, NAMED_TARGETS_MAX, SECOND_MS};
 use crate::measurement::{Measurement, Source};
 use crate::process::{Identity, Process, Reading};
+use infrastructure::{Pod, successors_pattern};
 use model::{LabelSet, NAME_LABEL, QueryWatch, SeriesError, SeriesSelection, SeriesSource};
 use promql::{Engine, PromqlError, Query, Settings, Steps};
 use std::collections::{BTreeMap, BTreeSet};
@@ -38,30 +39,39 @@ pub(crate) struct Reader<'a> {
     pub(crate) grid: Grid,
 }
 
-/// Matchers that select series of a service.
-enum Scope {
-    Job(String),
-    /// A pod may have other programs too, such as an exporter.
-    Pods(String),
+/// Selects series of a service.
+struct Scope {
+    /// For the processes of the range.
+    matchers: String,
+    /// For a panel or an alert, which must also find the processes of later rollouts.
+    lasting_matchers: String,
+    /// What follows a query with those matchers, if they select too much.
+    lasting_filter: String,
+    /// It selects pods, which may have other programs too, such as an exporter.
+    is_of_pods: bool,
 }
 
 impl Reader<'_> {
     /// Reads the series that have the job of a service, or one of its pods.
-    pub(crate) fn read_service(&self, service: &str, processes: &[Process]) -> Result<Measured, SeriesError> {
+    pub(crate) fn read_service(
+        &self,
+        service: &str,
+        processes: &[Process],
+        pods: &[Pod],
+    ) -> Result<Measured, SeriesError> {
         let languages = distinct(processes, |identity| identity.language.clone());
         let mut measured = Measured::default();
-        for scope in scopes(service, processes) {
-            let (Scope::Job(matchers) | Scope::Pods(matchers)) = &scope;
-            let present = self.find_present(matchers)?;
+        for scope in scopes(service, processes, pods) {
+            let present = self.find_present(&scope.matchers)?;
             for (index, source) in Source::all().iter().enumerate() {
-                let is_in_scope = matches!(scope, Scope::Job(_)) || is_of_program(source, &languages);
+                let is_in_scope = !scope.is_of_pods || is_of_program(source, &languages);
                 if is_in_scope && present.contains(source.metric) {
                     // The figures that Kubernetes reports for a pod have the rank 0.
-                    self.read_source(source, index + 1, matchers, &mut measured)?;
+                    self.read_source(source, index + 1, &scope, &mut measured)?;
                 }
             }
-            if matches!(scope, Scope::Job(_)) && !present.is_empty() {
-                self.read_identities(matchers, &mut measured)?;
+            if !scope.is_of_pods && !present.is_empty() {
+                self.read_identities(&scope.matchers, &mut measured)?;
             }
         }
         Ok(measured)
@@ -103,9 +113,12 @@ impl Reader<'_> {
         &self,
         source: &'static Source,
         rank: usize,
-        matchers: &str,
+        scope: &Scope,
         measured: &mut Measured,
     ) -> Result<(), SeriesError> {
+        let matchers = &scope.matchers;
+        let lasting = source.query(&scope.lasting_matchers, LASTING_WINDOW_S) + &scope.lasting_filter;
+        let lasting: Arc<str> = lasting.into();
         let window_s = self.grid.step_ms.max(MINUTE_MS) / SECOND_MS;
         let mut queries = vec![(source.measurement, source.query(matchers, window_s))];
         match source.measurement {
@@ -116,7 +129,6 @@ impl Reader<'_> {
             _ => {}
         }
         for (measurement, query) in queries {
-            let query: Arc<str> = query.into();
             for (labels, values) in self.evaluate(&query)? {
                 let pool = labels.get(source.pool_label).to_owned();
                 let readings = measured.readings.entry(Target::new(&labels)).or_default();
@@ -125,7 +137,7 @@ impl Reader<'_> {
                     .iter()
                     .any(|known| (known.measurement, known.rank, &known.pool) == (measurement, rank, &pool))
                 {
-                    readings.push(Reading { measurement, rank, query: query.clone(), pool, values });
+                    readings.push(Reading { measurement, rank, query: lasting.clone(), pool, values });
                 }
                 measured.language = measured.language.or(only_language(source));
             }
@@ -180,24 +192,44 @@ pub(crate) fn job_matcher(service: &str) -> String {
     format!("job=~{}", quoted(&pattern))
 }
 
-fn scopes(service: &str, processes: &[Process]) -> Vec<Scope> {
-    let mut scopes = vec![Scope::Job(job_matcher(service))];
+fn scopes(service: &str, processes: &[Process], known_pods: &[Pod]) -> Vec<Scope> {
+    let job = job_matcher(service);
+    let mut scopes =
+        vec![Scope { matchers: job.clone(), lasting_matchers: job, lasting_filter: String::new(), is_of_pods: false }];
     let namespaces = distinct(processes, |identity| identity.k8s_namespace.clone());
     // The job of `cart.shop` is just `cart` if only Kubernetes names the namespace. Other namespaces have that job too.
     if let Some((name, namespace)) = service.rsplit_once('.')
         && namespaces == [namespace]
     {
+        let job = format!("job={}", quoted(name));
         let instances = any_of(&distinct(processes, Identity::instance_label));
-        scopes.push(Scope::Job(format!("job={}, instance=~{instances}", quoted(name))));
+        scopes.push(Scope {
+            matchers: format!("{job}, instance=~{instances}"),
+            lasting_filter: format!(
+                " and on (instance) target_info{{{job}, k8s_namespace_name={}}}",
+                quoted(namespace)
+            ),
+            lasting_matchers: job,
+            is_of_pods: false,
+        });
     }
     let pods = distinct(processes, |identity| identity.pod.clone());
     if !pods.is_empty() {
-        let mut matchers = format!("pod=~{}", any_of(&pods));
+        let mut in_namespaces = String::new();
         if !namespaces.is_empty() {
             let or_none = [namespaces, vec![String::new()]].concat();
-            matchers.push_str(&format!(", namespace=~{}", any_of(&or_none)));
+            in_namespaces = format!(", namespace=~{}", any_of(&or_none));
         }
-        scopes.push(Scope::Pods(matchers));
+        let workloads: BTreeMap<&str, &str> =
+            known_pods.iter().map(|pod| (&*pod.id.name, &*pod.workload.name)).collect();
+        let successors =
+            successors_pattern(pods.iter().map(|pod| (pod.as_str(), workloads.get(pod.as_str()).copied())));
+        scopes.push(Scope {
+            matchers: format!("pod=~{}{in_namespaces}", any_of(&pods)),
+            lasting_matchers: format!("pod=~{}{in_namespaces}", quoted(&successors)),
+            lasting_filter: String::new(),
+            is_of_pods: true,
+        });
     }
     scopes
 }

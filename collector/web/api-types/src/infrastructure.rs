@@ -230,6 +230,8 @@ pub struct InfrastructureQuery {
     pub measurement: String,
     /// PromQL.
     pub q: String,
+    /// The same for a panel or an alert. It also selects the pods that are not charted, and those of later rollouts.
+    pub q_lasting: String,
     /// The labels of the result that name a line: those of the pod and the container, or of the mount point.
     pub legend: Vec<String>,
 }

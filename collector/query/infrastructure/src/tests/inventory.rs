@@ -101,6 +101,14 @@ fn each_query_of_a_chart_finds_the_series_of_its_object_only() {
                     let output =
                         engine.instant(&Query::parse(&query.query).unwrap(), time(BEGINS + 590).as_millis()).unwrap();
                     let promql::Value::Vector(points) = output.value else { panic!("{query:?}") };
+                    let lasting = Query::parse(&query.lasting_query).unwrap();
+                    let lasting = engine.instant(&lasting, time(BEGINS + 590).as_millis()).unwrap();
+                    assert!(
+                        matches!(lasting.value, promql::Value::Vector(all) if all.len() == points.len()),
+                        "{query:?}"
+                    );
+                    let names_pods = details.pods.iter().any(|pod| query.lasting_query.contains(&*pod.id.name));
+                    assert!(!names_pods || matches!(target, Target::Pod { .. }), "{query:?}");
                     counts.push(format!("{}:{}", chart.name, points.len()));
                 }
             }

@@ -50,6 +50,7 @@ pub(super) const SOURCES: &[Source] = &[
     row(Heap, "v8js_memory_heap_used_bytes", &[NODE_RUNTIME]).summed("v8js_heap_space_name"),
     row(Heap, "nodejs_heap_size_used_bytes", &[NODE_CLIENT]),
     row(Heap, "dotnet_gc_last_collection_heap_size_bytes", &[DOTNET_RUNTIME]).summed(DOTNET_GENERATIONS),
+    row(Heap, "process_runtime_dotnet_gc_objects_size_bytes", &[DOTNET_RUNTIME]),
     row(Heap, "dotnet_total_memory_bytes", &[DOTNET_CLIENT]),
     row(HeapLimit, "jvm_memory_limit_bytes", &[JAVA_AGENT]).with(JVM_HEAP_LIMITS).summed(JVM_POOLS).form(Limit),
     row(HeapLimit, "jvm_memory_max_bytes", &[MICROMETER]).with(MICROMETER_HEAP_LIMITS).summed("id").form(Limit),
@@ -75,6 +76,7 @@ pub(super) const SOURCES: &[Source] = &[
     row(GcTime, "v8js_gc_duration_seconds_sum", &[NODE_RUNTIME]).summed("v8js_gc_type").form(Rate),
     row(GcTime, "nodejs_gc_duration_seconds_sum", &[NODE_CLIENT]).summed("kind").form(Rate),
     row(GcTime, "dotnet_gc_pause_time_seconds_total", &[DOTNET_RUNTIME]).form(Rate),
+    row(GcTime, "process_runtime_dotnet_gc_duration_nanoseconds_total", &[DOTNET_RUNTIME]).form(ScaledRate("1e9")),
     row(GcCount, "jvm_gc_duration_seconds_count", &[JAVA_AGENT]).with(JVM_PAUSES).summed(JVM_COLLECTORS).form(Rate),
     row(GcCount, "jvm_gc_pause_seconds_count", &[MICROMETER]).summed(MICROMETER_COLLECTORS).form(Rate),
     row(GcCount, "jvm_gc_pause_milliseconds_count", &[MICROMETER_OTLP]).summed(MICROMETER_COLLECTORS).form(Rate),
@@ -87,6 +89,9 @@ pub(super) const SOURCES: &[Source] = &[
         .form(Rate),
     row(GcCount, "python_gc_collections_total", &[PYTHON_CLIENT]).summed("generation").form(Rate),
     row(GcCount, "dotnet_gc_collections_total", &[DOTNET_RUNTIME]).summed(DOTNET_GENERATIONS).form(Rate),
+    row(GcCount, "process_runtime_dotnet_gc_collections_count_total", &[DOTNET_RUNTIME])
+        .summed("generation")
+        .form(Rate),
     row(GcCount, "dotnet_collection_count_total", &[DOTNET_CLIENT]).with(r#"generation="0""#).form(Rate),
     row(Threads, "jvm_thread_count", &[JAVA_AGENT]).summed("jvm_thread_daemon, jvm_thread_state"),
     row(Threads, "jvm_threads_live_threads", &[MICROMETER]),
@@ -97,6 +102,7 @@ pub(super) const SOURCES: &[Source] = &[
     row(Threads, "process_thread_count", &[PYTHON_SYSTEM, ANY_SDK]),
     row(Threads, "dotnet_thread_pool_thread_count_total", &[DOTNET_RUNTIME]),
     row(Threads, "dotnet_thread_pool_thread_count", &[DOTNET_RUNTIME]),
+    row(Threads, "process_runtime_dotnet_thread_pool_threads_count", &[DOTNET_RUNTIME]),
     row(Threads, "process_num_threads", &[DOTNET_CLIENT]),
     row(Workers, "tomcat_threads_busy_threads", &[MICROMETER]).form(ShareOf("tomcat_threads_config_max_threads")),
     row(Workers, "tomcat_threads_busy", &[MICROMETER_OTLP]).form(ShareOf("tomcat_threads_config_max")),

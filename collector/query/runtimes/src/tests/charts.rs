@@ -108,6 +108,35 @@ fn the_runtime_of_an_exporter_in_the_same_pod_is_not_that_of_the_service() {
 }
 
 #[test]
+fn the_query_of_a_chart_finds_the_pods_of_the_next_rollout_and_no_neighbours() {
+    let mut scene = Scene::new();
+    let measure = |scene: &Scene, pod: &str| {
+        scene.constant("go_goroutines", &format!("job=pods,namespace=shop,pod={pod},instance={pod}"), 8.0);
+    };
+    scene.serve("k8s.pod.name=cart-7d9c5b6f4-x2k8p,k8s.namespace.name=shop", WHOLE);
+    measure(&scene, "cart-7d9c5b6f4-x2k8p");
+    let runtime = scene.inspect();
+    measure(&scene, "cart-59dc8f7bb6-qq2qq");
+    measure(&scene, "cart-db-0");
+    let source = scene.store.snapshot(TENANT);
+    let guard = unlimited_guard();
+    let reader = crate::reader::Reader { source: &source, watch: &guard.for_series(), grid: runtime.grid };
+    let found = reader.evaluate(&runtime.charts[0].query).unwrap();
+    let pods = std::collections::BTreeSet::from_iter(found.iter().map(|(labels, _)| labels.get("pod")));
+    assert_eq!(Vec::from_iter(pods), ["cart-59dc8f7bb6-qq2qq", "cart-7d9c5b6f4-x2k8p"]);
+}
+
+#[test]
+fn of_pools_without_a_limit_an_instance_shows_the_busiest() {
+    let scene = Scene::new();
+    for (pool, count) in [("orders", 20.0), ("reports", 0.0)] {
+        scene.constant("db_client_connections_usage", &format!("instance=a,pool_name={pool},state=used"), count);
+    }
+    let pool = scene.inspect().instances[0].usage(crate::Measurement::Pool, crate::Measurement::PoolLimit);
+    assert_eq!(pool.used, Some(20.0));
+}
+
+#[test]
 fn missing_metrics_are_named_for_the_language_of_the_service() {
     let of_language = |language: &str| {
         let mut scene = Scene::new();

@@ -111,6 +111,7 @@ pub(super) fn chart(chart: &infrastructure::Chart) -> InfrastructureChart {
     let queries = chart.queries.iter().map(|query| InfrastructureQuery {
         measurement: query.measurement.name().to_owned(),
         q: query.query.clone(),
+        q_lasting: query.lasting_query.clone(),
         legend: query.legend.iter().map(|label| (*label).to_owned()).collect(),
     });
     InfrastructureChart { name: chart.name.to_owned(), unit: chart.unit.to_owned(), queries: queries.collect() }
