@@ -1,1 +1,1 @@
-import{Ht as e,Kr as t,Mt as n,Yr as r,an as i,dr as a,jn as o,sn as s,zt as c}from"./shared.js";document.querySelector(`link[rel=icon]`)?.setAttribute(`href`,t(`/ui/mark.svg`)),c(),a(),s(),e(),i(),r(o(n,{}),document.body);
+import{An as e,Gr as t,Jr as n,Rt as r,Vt as i,in as a,jt as o,on as s,ur as c}from"./shared.js";document.querySelector(`link[rel=icon]`)?.setAttribute(`href`,t(`/ui/mark.svg`)),r(),c(),s(),i(),a(),n(e(o,{}),document.body);

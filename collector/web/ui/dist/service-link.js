@@ -1,1 +1,1 @@
-import{c as e,jn as t,k as n,tt as r}from"./shared.js";function i({service:i,colour:a=e(i)}){return t(`a`,{class:a,href:n(i),title:r(i),children:r(i)})}export{i as t};
+import{An as e,c as t,k as n,tt as r}from"./shared.js";function i({service:i,colour:a=t(i)}){return e(`a`,{class:a,href:n(i),title:r(i),children:r(i)})}export{i as t};

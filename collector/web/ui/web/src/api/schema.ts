@@ -4964,6 +4964,8 @@ export interface components {
             measurement: string;
             /** @description PromQL. */
             q: string;
+            /** @description The same for a panel or an alert. It also selects the pods that are not charted, and those of later rollouts. */
+            q_lasting: string;
         };
         /** @description Ingestion totals. In every account, received = stored + rejected + dropped + in_flight. */
         Ingest: {

@@ -1,5 +1,5 @@
 // Saves an alerting rule on what a chart shows, and tells beforehand whether it would have fired.
-import { useMemo, useState } from 'preact/hooks';
+import { useMemo, useRef, useState } from 'preact/hooks';
 import { environment, get, getJson, post, type ApiError, type Schemas } from '../api/client';
 import { inEnvironment } from '../frame/environment';
 import { bytes, count, duration, share } from '../frame/figures';
@@ -156,7 +156,10 @@ export function AlertDialog({
 
   const current = useLoad(`${measure.q} ${minutes}`, (signal) => currentValues(measure, minutes, signal));
   const found = current.isLoading || current.error ? undefined : current.value;
-  const known = measure.unit === 'unknown' ? found?.unit : measure.unit;
+  // A window without values must not take the unit away from a threshold that has been typed.
+  const seenUnits = useRef(new Map<Measure, Unit>()).current;
+  if (found?.unit) seenUnits.set(measure, found.unit);
+  const known = measure.unit === 'unknown' ? seenUnits.get(measure) : measure.unit;
   const scales = SCALES.filter(({ unit }) => (known ? unit === known : unit !== 'ratio'));
   const scale = scales.find((one) => one.symbol === symbol) ?? (scales[0] as (typeof SCALES)[number]);
   const threshold = typed ?? (measure.isCount ? String(suggested(minutes, perMinute, beforePerMinute)) : '');
@@ -287,7 +290,7 @@ export function AlertDialog({
               />
             )}
           </div>
-          <FormError state={preview.error ?? state} />
+          <FormError state={preview.error ?? (state === 'new' ? current.error : state)} />
           <button type="submit" class="act" disabled={state === 'saving'}>
             {text().save}
           </button>

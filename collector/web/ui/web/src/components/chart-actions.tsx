@@ -5,6 +5,7 @@ import { useLoad } from '../frame/load';
 import { texts } from '../frame/texts';
 import type { ChartDescription, Kind } from '../lib/panels';
 import { CreateChartAlert } from './create-alert';
+import { LoadFailure } from './load-failure';
 
 const text = texts({
   en: { pin: 'Pin', pinning: (title: string) => `Pin “${title}” to a dashboard` },
@@ -20,7 +21,7 @@ export interface ChartActionsProps extends ChartDescription {
 
 export function ChartActions({ service, otherKinds = [], ...chart }: ChartActionsProps) {
   const [isOpen, setOpen] = useState(false);
-  const dialog = useLoad(isOpen ? 'pin' : null, () => import('./pin-dialog')).value;
+  const { value: dialog, error } = useLoad(isOpen ? 'pin' : null, () => import('./pin-dialog'));
   if (isFile) return null;
   return (
     <span class="chart-actions">
@@ -34,6 +35,7 @@ export function ChartActions({ service, otherKinds = [], ...chart }: ChartAction
         {text().pin}
       </button>
       {isOpen && dialog && <dialog.PinDialog chart={chart} otherKinds={otherKinds} close={() => setOpen(false)} />}
+      {error && <LoadFailure />}
       <CreateChartAlert chart={chart} service={service} />
     </span>
   );

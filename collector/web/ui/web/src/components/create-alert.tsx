@@ -5,6 +5,7 @@ import { useLoad } from '../frame/load';
 import { texts } from '../frame/texts';
 import type { ChartDescription } from '../lib/panels';
 import { pipes } from '../lib/query-syntax';
+import { LoadFailure } from './load-failure';
 import './create-alert.css';
 
 const text = texts({ en: { open: 'Create alert' }, ko: { open: '알림 만들기' } });
@@ -40,7 +41,7 @@ export interface ChartAlertProps extends IncidentRates {
 
 export function CreateChartAlert(props: ChartAlertProps) {
   const [isOpen, setOpen] = useState(false);
-  const dialog = useLoad(isOpen ? 'alert' : null, () => import('./alert-dialog')).value;
+  const { value: dialog, error } = useLoad(isOpen ? 'alert' : null, () => import('./alert-dialog'));
   if (isFile) return null;
   return (
     <>
@@ -48,6 +49,7 @@ export function CreateChartAlert(props: ChartAlertProps) {
         {text().open}
       </button>
       {isOpen && dialog && <dialog.AlertDialog {...props} heading={text().open} close={() => setOpen(false)} />}
+      {error && <LoadFailure />}
     </>
   );
 }

@@ -85,7 +85,12 @@ export function IncidentActions({ incident, list }: WorkProps) {
   const { id, state, silence } = incident;
   if (!isOpen(incident)) return null;
   const toggle = (name: 'silence' | 'close') => (
-    <button type="button" class="act" aria-expanded={asking === name} onClick={() => setAsking(asking ? null : name)}>
+    <button
+      type="button"
+      class="act"
+      aria-expanded={asking === name}
+      onClick={() => setAsking(asking === name ? null : name)}
+    >
       {text()[name]}
     </button>
   );

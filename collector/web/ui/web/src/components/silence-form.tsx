@@ -212,7 +212,13 @@ function Later({ schedule, alter }: ScheduleProps) {
   return (
     <div class="line">
       <TimeInput label={text().start} type="datetime-local" value={schedule.start} set={(start) => alter({ start })} />
-      <TimeInput label={text().end} type="datetime-local" value={schedule.end} set={(end) => alter({ end })} />
+      <TimeInput
+        label={text().end}
+        type="datetime-local"
+        value={schedule.end}
+        min={schedule.start}
+        set={(end) => alter({ end })}
+      />
       <span>{zone()}</span>
     </div>
   );
@@ -256,16 +262,18 @@ function Weekly({ schedule, alter }: ScheduleProps) {
 }
 
 interface TimeInputProps {
+  /** The earliest value that the form accepts. */
+  min?: string;
   label: string;
   type: 'datetime-local' | 'date' | 'time';
   value: string;
   set: (value: string) => void;
 }
 
-function TimeInput({ label, type, value, set }: TimeInputProps) {
+function TimeInput({ label, type, value, min, set }: TimeInputProps) {
   return (
     <label>
-      {label} <input required type={type} value={value} onInput={(event) => set(event.currentTarget.value)} />
+      {label} <input required type={type} value={value} min={min} onInput={(event) => set(event.currentTarget.value)} />
     </label>
   );
 }

@@ -154,6 +154,16 @@ const KOREAN: [english: string, korean: string][] = [
     'since는 30m, 6h처럼 숫자와 단위(s, m, h, d, w) 하나로 쓰세요',
   ],
   ['the kind of a {} panel must be one of {}', '{0} 패널의 kind는 {1} 중 하나여야 합니다'],
+  ['overlay {}: {}', '{}번째 overlay: {}'],
+  ['{} applies only to PromQL', '{} 키는 PromQL에만 적용됩니다'],
+  ['{} applies only to the charts and tables of PromQL', '{} 키는 PromQL의 chart와 table에만 적용됩니다'],
+  ['{} applies only to traces', '{} 키는 traces에만 적용됩니다'],
+  ['{} applies only to records, and the chart of a search', '{} 키는 records와 검색의 chart에만 적용됩니다'],
+  ['a panel can have at most {} columns', '패널의 열은 {}개까지입니다'],
+  [
+    'the query must return a scalar or an instant vector; put a range into a function such as rate()',
+    '쿼리는 스칼라나 인스턴트 벡터를 반환해야 합니다. 범위는 rate() 같은 함수에 넣으세요',
+  ],
   ['only a table or a chart can have pipes', '파이프는 table과 chart에만 쓸 수 있습니다'],
   [
     'the chart of a search needs time buckets, as in `| stats count() by 1m`',
@@ -189,7 +199,15 @@ const KOREAN: [english: string, korean: string][] = [
     'words are searched in the line, and not in its attributes',
     '단어는 로그 줄에서만 검색하고 속성에서는 검색하지 않습니다',
   ],
-  ['fields of the body are read only from JSON lines', '본문 필드는 JSON 줄에서만 읽습니다'],
+  [
+    'fields of the body are read only from JSON lines, and an attribute of the same name hides them',
+    '본문 필드는 JSON 줄에서만 읽으며, 같은 이름의 속성이 있으면 속성이 우선합니다',
+  ],
+  ['values with a unit, such as 12ms, are left out', '12ms처럼 단위가 붙은 값은 제외됩니다'],
+  [
+    'the table has only the last values, of the series that still exist at the end of the range',
+    '표에는 범위 끝에 존재하는 시리즈의 마지막 값만 표시됩니다',
+  ],
   [
     '`status` is the status that a span was sent with, without the failures that Outrigger derives',
     'status는 스팬이 전송된 상태 그대로이며, Outrigger가 판단한 실패는 포함하지 않습니다',

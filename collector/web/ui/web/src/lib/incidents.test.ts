@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Findings } from './findings';
-import { byUrgency, trackedRow, untrackedRows, type Tracked } from './incidents';
+import { byUrgency, narrowedTo, trackedRow, untrackedRows, type Tracked } from './incidents';
 
 const at = (minute: number | null) => (minute === null ? null : new Date(minute * 60_000).toISOString());
 
@@ -24,6 +24,7 @@ test('a tracked incident leads with its cause, and names its environment only am
   const row = trackedRow(tracked('a', 'cause', 1, null), '');
   expect(row.findings.map(({ id, environment }) => `${id} ${environment}`)).toEqual(['cause prod', 'symptom prod']);
   expect(trackedRow(tracked('a', 'cause', 1, null), 'prod').environment).toBeUndefined();
+  expect(trackedRow(tracked('a', 'cause', 1, null), 'staging').environment).toBe('prod');
 });
 
 test('an incident is listed once, even if a search names it differently', () => {
@@ -45,4 +46,10 @@ test('open incidents come first, and minor ones last', () => {
   const others = untrackedRows(found(['minor', 'a', 1, null, 'info'], ['new', 'b', 60, null]), known);
   const rows = byUrgency([...others, ...known.map((one) => trackedRow(one, ''))]);
   expect(rows.map(({ id }) => id)).toEqual(['open', 'new', 'resolved', 'minor']);
+});
+
+test('the findings of an earlier range keep only the incidents that reach into the new one', () => {
+  const all = found(['before', 'a', 1, 9], ['into', 'b', 5, 12], ['lasting', 'c', 1, null], ['after', 'd', 30, null]);
+  const kept = narrowedTo(all, { start: 10 * 60_000, end: 20 * 60_000 });
+  expect(kept.incidents.map(({ id }) => id)).toEqual(['into', 'lasting']);
 });

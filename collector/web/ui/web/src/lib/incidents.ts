@@ -1,5 +1,6 @@
 // The incidents that the server tracks and notifies of, joined with those that only a search for findings shows.
 import type { Schemas } from '../api/client';
+import type { Range } from '../frame/range';
 import { findingsOf, type Fault, type Findings, type Incident, type NewPattern } from './findings';
 
 export type IncidentList = Schemas['IncidentList'];
@@ -20,10 +21,10 @@ export interface IncidentRow extends Pick<Incident, 'id' | 'service' | 'severity
 
 export const isOpen = ({ state }: { state: State }) => state === 'open' || state === 'acknowledged';
 
-/** The row of a tracked incident. Its environment is named only while all environments are shown. */
+/** The row of a tracked incident. Its environment is named unless it is the selected one. */
 export function trackedRow(tracked: Tracked, selectedEnvironment: string): IncidentRow {
   const { id, state, service, severity, since, until, affects } = tracked;
-  const environment = selectedEnvironment ? undefined : (tracked.environment ?? undefined);
+  const environment = tracked.environment === selectedEnvironment ? undefined : (tracked.environment ?? undefined);
   const all = [...tracked.faults, ...tracked.patterns].map((one) => ({ ...one, environment }) as Fault | NewPattern);
   const findings = [
     ...all.filter((finding) => finding.id === tracked.finding),
@@ -42,6 +43,13 @@ export function untrackedRows(found: Findings, tracked: Tracked[]): IncidentRow[
     const row = { id, state, service, severity, since, until, affects, findings };
     return findings[0] ? [{ ...row, environment: findings[0].environment }] : [];
   });
+}
+
+/** What the findings of another range say about this one, until its own have loaded. */
+export function narrowedTo(found: Findings, { start, end }: Range): Findings {
+  const overlaps = ({ since, until }: Incident) =>
+    Date.parse(since) < end && (until === null || Date.parse(until) >= start);
+  return { ...found, incidents: found.incidents.filter(overlaps) };
 }
 
 /** A search for findings knows the ids of the last two days. An older incident is recognised by its cause and its time. */

@@ -70,8 +70,7 @@ export async function history(
   const step = next - start;
   const charts = (hasBackend ? BACKEND_CHARTS : CHARTS).map(
     async ({ name, unit, legend = '', query: queryOf }): Promise<StoredChart> => {
-      const query = queryOf(Math.max(60, step));
-      const params = { query, start, end: times.at(-1), step };
+      const params = { query: queryOf(Math.max(60, step)), start, end: times.at(-1), step };
       const { data } = (await getJson('/api/v1/query_range', params, signal, UNLIMITED)) as {
         data: { result: Measured[] };
       };
@@ -80,7 +79,12 @@ export async function history(
         const placed = times.map((time) => byTime.get(time) ?? NaN);
         return { key: metric[legend] ?? '', values: placed.map((value) => (Number.isFinite(value) ? value : null)) };
       });
-      return { name, unit, query, lines: lines.filter(({ values }) => values.some((value) => value !== null)) };
+      return {
+        name,
+        unit,
+        query: queryOf(60),
+        lines: lines.filter(({ values }) => values.some((value) => value !== null)),
+      };
     },
   );
   return { times, charts: (await Promise.all(charts)).filter(({ lines }) => lines.length > 0) };

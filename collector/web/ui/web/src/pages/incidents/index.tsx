@@ -20,7 +20,7 @@ import { QueryBox } from '../../components/query-box';
 import { TimePicker } from '../../components/time-picker';
 import { translated } from '../../lib/error-messages';
 import { findings } from '../../lib/findings';
-import { byUrgency, isOpen, untrackedRows, type IncidentList, type IncidentRow } from '../../lib/incidents';
+import { byUrgency, isOpen, narrowedTo, untrackedRows, type IncidentList, type IncidentRow } from '../../lib/incidents';
 import './incidents.css';
 
 const text = texts({
@@ -170,18 +170,22 @@ function Linked({ listed }: { listed: IncidentRow[] }) {
 }
 
 function Single({ id }: { id: string }) {
-  const { rows, value } = useIncidents({ id });
+  const { rows, value, error, again } = useIncidents({ id });
+  if (error) return <ErrorNotice error={error} again={again} />;
   return <Table rows={rows} list={value} label={id} />;
 }
 
 /** What a search of the range finds beyond the tracked incidents. It loads by itself, since it may take long. */
 function OtherFindings() {
   const within = range();
-  const found = useLoad(JSON.stringify([within, now.value, zone()]), (signal) => findings(within, signal));
+  const of = JSON.stringify([within, now.value, zone()]);
+  const found = useLoad(of, (signal) => findings(within, signal));
   const tracked = useIncidents({ ...rangeParams(within), limit: LISTED.at(-1) });
   useAutoRefresh({ isLoading: found.isLoading || param('id') !== '' });
   const isKnown = found.value !== undefined && (isFile || tracked.value !== undefined);
-  const rows = found.value && isKnown ? byUrgency(untrackedRows(found.value, tracked.value?.incidents ?? [])) : [];
+  const facts = found.value && found.of !== of ? narrowedTo(found.value, within) : found.value;
+  const error = found.error ?? tracked.error;
+  const rows = facts && isKnown ? byUrgency(untrackedRows(facts, tracked.value?.incidents ?? [])) : [];
   return (
     <div class={found.isLate ? 'incident-list late' : 'incident-list'}>
       {isFile ? (
@@ -193,8 +197,8 @@ function OtherFindings() {
           {text().others} <span>{text().during(dateTime(within.start), dateTime(within.end))}</span>
         </h2>
       )}
-      {found.error && <ErrorNotice error={found.error} again={found.again} />}
-      {!isKnown && !found.error && <p class="remark">{text().looking}</p>}
+      {error && <ErrorNotice error={error} again={() => [found, tracked].forEach((load) => load.again())} />}
+      {!isKnown && !error && <p class="remark">{text().looking}</p>}
       <Table rows={rows} within={within} label={text().others} />
       {found.value?.cut_short ? (
         <PartialNotice reason={found.value.cut_short} onward={found.again} />

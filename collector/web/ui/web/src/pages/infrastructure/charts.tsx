@@ -46,8 +46,8 @@ function Plot({ chart, range }: { chart: ChartQueries; range: Range }) {
   const names = shortNames(lines);
   const nameOf = ({ measurement }: Curve, index: number) =>
     [names[index], lookUp(text().lines, measurement)].filter(Boolean).join(' ');
-  const [first, ...overlays] = chart.queries.map(({ q, measurement }) => ({
-    query: q,
+  const [first, ...overlays] = chart.queries.map(({ q_lasting, measurement }) => ({
+    query: q_lasting,
     legend: lookUp(text().lines, measurement),
     dashed: isBound(measurement),
   }));

@@ -15,6 +15,7 @@ const series = (pod: string, values: (number | null)[], container = 'app'): Meas
 const queries = ['container_memory', 'container_memory_limit'].map((measurement) => ({
   measurement,
   q: '',
+  q_lasting: '',
   legend: ['pod', 'container'],
 }));
 

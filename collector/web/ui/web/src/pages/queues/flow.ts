@@ -74,6 +74,8 @@ export interface History {
   age: Values;
   published: Values;
   acknowledged: Values;
+  /** The PromQL of each, for a panel or an alert. It does not depend on the range. */
+  queries: Record<'depth' | 'age' | 'published' | 'acknowledged', string>;
 }
 
 export async function history({ topic, subscription }: Place, range: Range, signal: AbortSignal): Promise<History> {
@@ -96,12 +98,18 @@ export async function history({ topic, subscription }: Place, range: Range, sign
   };
   const ofTopic = `topic=${JSON.stringify(topic)}`;
   const own = `{${ofTopic}, subscription=${JSON.stringify(subscription)}}`;
-  const window = Math.max(60, step);
+  const queriesFor = (window: number) => ({
+    depth: `max(outrigger_queue_depth_messages${own})`,
+    age: `max(outrigger_queue_oldest_age_seconds${own})`,
+    published: `sum(${rateOf(`${PUBLISHED}{${ofTopic}}`, window)})`,
+    acknowledged: `sum(${rateOf(ACKNOWLEDGED + own, window)})`,
+  });
+  const queries = queriesFor(Math.max(60, step));
   const [depth, age, published, acknowledged] = await Promise.all([
-    load(`max(outrigger_queue_depth_messages${own})`),
-    load(`max(outrigger_queue_oldest_age_seconds${own})`),
-    load(`sum(${rateOf(`${PUBLISHED}{${ofTopic}}`, window)})`),
-    load(`sum(${rateOf(ACKNOWLEDGED + own, window)})`),
+    load(queries.depth),
+    load(queries.age),
+    load(queries.published),
+    load(queries.acknowledged),
   ]);
-  return { times, depth, age, published, acknowledged };
+  return { times, depth, age, published, acknowledged, queries: queriesFor(60) };
 }

@@ -4,8 +4,10 @@ import { duration, short } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
 import { range, useAutoRefresh } from '../../frame/range';
 import { Chart, DASHES } from '../../components/chart';
+import { ChartActions } from '../../components/chart-actions';
 import { ErrorNotice } from '../../components/error-notice';
 import { TimePicker } from '../../components/time-picker';
+import type { ChartDescription } from '../../lib/panels';
 import type { Place } from './calls';
 import { history } from './flow';
 import { text } from './texts';
@@ -20,6 +22,7 @@ export function History({ place }: { place: Place }) {
   const loaded = useLoad(JSON.stringify(within), (signal) => history(place, within, signal));
   const { value, error, again } = loaded;
   useAutoRefresh(loaded);
+  const titled = (name: string) => `${place.topic} / ${place.subscription}: ${name}`;
   const isEmpty = value?.depth.every((one) => one === null);
   return (
     <section class="listed history">
@@ -35,13 +38,20 @@ export function History({ place }: { place: Place }) {
         <div class={loaded.isLate ? 'charts late' : 'charts'}>
           {value && (
             <>
-              <Curves times={value.times} names={[text().depth]} first={value.depth} figure={short} />
+              <Curves
+                times={value.times}
+                names={[text().depth]}
+                first={value.depth}
+                figure={short}
+                chart={{ query: value.queries.depth, title: titled(text().depth), unit: 'count' }}
+              />
               <Curves
                 times={value.times}
                 names={[text().oldest]}
                 first={value.age}
                 figure={seconds}
                 steps={AGE_STEPS}
+                chart={{ query: value.queries.age, title: titled(text().oldest), unit: 'seconds' }}
               />
               <Curves
                 times={value.times}
@@ -49,6 +59,13 @@ export function History({ place }: { place: Place }) {
                 first={value.published}
                 second={value.acknowledged}
                 figure={text().perSecond}
+                chart={{
+                  query: value.queries.published,
+                  title: titled(`${text().published}, ${text().acknowledged}`),
+                  unit: 'per_second',
+                  legend: text().published,
+                  overlays: [{ query: value.queries.acknowledged, legend: text().acknowledged, dashed: true }],
+                }}
               />
             </>
           )}
@@ -65,23 +82,28 @@ interface CurvesProps {
   second?: (number | null)[];
   figure: (value: number) => string;
   steps?: number[];
+  /** What is pinned, or alerted on. */
+  chart: Omit<ChartDescription, 'language' | 'kind'>;
 }
 
-function Curves({ times, names, first, second, figure, steps }: CurvesProps) {
+function Curves({ times, names, first, second, figure, steps, chart }: CurvesProps) {
   const lines = useMemo(
     () => (second ? [first, second] : [first]).map((values) => ({ labels: {}, values })),
     [first, second],
   );
   return (
     <div>
-      <h3>
-        {names.map((name, index) => (
-          <span key={name}>
-            <i class={`curve-${index + 1}`} aria-hidden="true" />
-            {name}
-          </span>
-        ))}
-      </h3>
+      <header>
+        <h3>
+          {names.map((name, index) => (
+            <span key={name}>
+              <i class={`curve-${index + 1}`} aria-hidden="true" />
+              {name}
+            </span>
+          ))}
+        </h3>
+        <ChartActions language="promql" kind="chart" {...chart} />
+      </header>
       {lines.some(({ values }) => values.some((one) => one !== null)) ? (
         <Chart
           times={times}

@@ -136,7 +136,7 @@ function Service({ service }: { service: string }) {
             <a href={href('/alerts', { ...carried(), service })}>{text().alerts}</a>
             <a href={href('/metrics', { ...carried(), of: runtime.value?.q_metrics })}>{text().metrics}</a>
           </div>
-          {instance && runtime.of === runtimeKey && (
+          {instance && runtime.of?.endsWith(` ${instance}`) && (
             <p class="remark narrowed" role="status">
               <b>{chosen ? text().onlyInstance(chosen.name) : text().noSuchInstance(instance)}</b>{' '}
               <a href={hrefWith({ instance: null })}>{text().allInstances}</a>
@@ -159,21 +159,26 @@ function Service({ service }: { service: string }) {
               )}
               {series && <Versions versions={versions} range={within} />}
               {cutShort && <PartialNotice reason={cutShort} onward={again} />}
-              <div class="book">
-                <div>
-                  <Operations own={own} portrait={portrait.value} />
-                  <ServiceSlos service={service} />
-                  {runtime.value && (
-                    <>
-                      <Instances service={service} runtime={runtime.value} range={within} />
-                      <RuntimeCharts
-                        service={service}
-                        runtime={runtime.value}
-                        hasDatabase={portrait.value.callees.some(({ kind }) => kind === 'database')}
-                      />
-                    </>
-                  )}
-                </div>
+            </>
+          )}
+          {/* The runtime comes from metrics, so it is shown even if the spans cannot be read. */}
+          {(portrait.value || portrait.error) && (
+            <div class="book">
+              <div>
+                {portrait.value && <Operations own={own} portrait={portrait.value} />}
+                <ServiceSlos service={service} />
+                {runtime.value && (
+                  <>
+                    <Instances service={service} runtime={runtime.value} range={within} />
+                    <RuntimeCharts
+                      service={service}
+                      runtime={runtime.value}
+                      hasDatabase={portrait.value?.callees.some(({ kind }) => kind === 'database') ?? false}
+                    />
+                  </>
+                )}
+              </div>
+              {portrait.value && (
                 <aside class="notes">
                   <Neighbours
                     title={text().callers}
@@ -190,8 +195,8 @@ function Service({ service }: { service: string }) {
                   {portrait.value.node?.proxy && <Sidecar service={service} proxy={portrait.value.node.proxy} />}
                   <PatternsOf q={own} range={within} of={of} />
                 </aside>
-              </div>
-            </>
+              )}
+            </div>
           )}
         </div>
       )}

@@ -3,14 +3,13 @@ import { useMemo } from 'preact/hooks';
 import { duration, short } from '../../frame/figures';
 import type { Range } from '../../frame/range';
 import { clock } from '../../frame/time';
-import { seriesWidth, type Course, type Series } from '../../lib/request-series';
+import { type Course, type Series } from '../../lib/request-series';
 import type { Findings } from '../../lib/findings';
 import type { Runtime } from '../../lib/instances';
 import { at } from '../../lib/scale';
 import { ChartActions } from '../../components/chart-actions';
 import { Plot } from '../../components/plot';
 import { VolumeChart } from '../../components/volume-chart';
-import { BUCKETS } from './calls';
 import { text } from './texts';
 
 const LATENCY_HIGH = 180;
@@ -87,7 +86,7 @@ export function Timeline({ service, own, course, series, range, releases, isLate
             <ChartActions
               language="spans"
               kind="chart"
-              query={`${requests} | stats ${percentiles} by ${seriesWidth(range, BUCKETS)}`}
+              query={`${requests} | stats ${percentiles} by 1m`}
               title={`${service}: ${text().latency}`}
               service={service}
             />

@@ -11,6 +11,7 @@ import { QueryBox } from '../../components/query-box';
 import { Alerts } from '../../components/alerts';
 import { isSlower } from '../../lib/request-series';
 import { countedOf, findings, lasting } from '../../lib/findings';
+import { narrowedTo } from '../../lib/incidents';
 import { proxyText, refusedCalls, troubleOf } from '../../lib/proxies';
 import { condition } from '../../lib/query-syntax';
 import { PartialNotice, ErrorNotice } from '../../components/error-notice';
@@ -150,7 +151,7 @@ export default function Services() {
       {error && <ErrorNotice error={error} again={again} />}
       <TopIncidents
         within={within}
-        found={value && found.value ? found.value : error ? null : undefined}
+        found={value && found.value ? (facts ?? narrowedTo(found.value, within)) : error ? null : undefined}
         calm={value?.services.length === 0 ? undefined : steady(value?.services ?? [])}
         isBelowInUse={isTableInUse}
       />

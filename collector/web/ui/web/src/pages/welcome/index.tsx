@@ -115,7 +115,7 @@ export default function Welcome() {
               {text().credential} <code>outrigger token new NAME --scope ingest</code>
             </p>
           )}
-          <div class="calm">
+          <div class="flat-chart">
             <p>
               <span>
                 <b>{count(sums.get('logs') ?? 0)}</b> {text().records}
