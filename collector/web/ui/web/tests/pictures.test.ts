@@ -79,3 +79,23 @@ test('a trace of an order that failed', async () => {
     await page.locator('.spans li').first().waitFor();
   });
 });
+
+test('a dashboard of the payment service', async () => {
+  const own = 'service=payment';
+  const requests = 'sum by (status_code) (rate(traces_spanmetrics_calls_total{service="payment"}[2m]))';
+  const panels = [
+    { title: 'Spans by status', language: 'promql', kind: 'chart', query: requests, unit: 'per_second' },
+    { title: 'Durations', language: 'spans', kind: 'heatmap', query: own },
+    { title: 'Errors', language: 'logs', kind: 'patterns', query: `${own} level>=error` },
+    { title: 'Operations', language: 'spans', kind: 'table', query: `${own} | stats count(), p95(duration) by name` },
+  ];
+  const applied = await fetch(`${WEB}/api/v1/dashboards/apply`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ yaml: JSON.stringify({ name: 'Payments', panels }) }),
+  });
+  expect(applied.status).toBe(200);
+  await picture('dashboard', `/ui/dashboard/Payments?${await incident()}`, 660, async (page) => {
+    await page.getByText('POST /charges').first().waitFor();
+  });
+});

@@ -220,7 +220,7 @@ export function AlertDialog({
             nameOf={(one) => text().directions[one]}
             choose={setDirection}
           />
-          <div class="amount">
+          <div class="threshold">
             <label>
               {text().threshold}
               <input
