@@ -76,6 +76,8 @@ fn an_incident_is_sent_once_unless_it_is_silenced_survives_a_kill_and_is_resolve
     let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     eventually("the incidents are still open", || (open_incidents(&process) == open).then_some(()));
     assert_eq!(listed_states(&process), ["mail open silenced", "pay acknowledged"]);
+    // The receiver knows of this incident, so it hears of its end despite a silence.
+    command(&process, &["incident", "silence", id, "--for", "1h", "--reason", "known", "--by", "mina"]);
     command(&process, &["incident", "close", id, "--by", "mina"]);
     // The kill may have come before the first message was noted as sent.
     let resolved = std::iter::repeat_with(|| received.recv_timeout(DEADLINE).unwrap())

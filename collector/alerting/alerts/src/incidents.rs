@@ -7,7 +7,7 @@ mod alert;
 mod history;
 
 pub use alert::incident_labels;
-pub(crate) use alert::{AlertContext, build_alert, find_acknowledgement_text, is_acknowledged};
+pub(crate) use alert::{AlertContext, build_alert, find_acknowledgement_text, is_acknowledged, is_incident};
 pub use history::{EventKind, IncidentEvent, IncidentRecord};
 
 use crate::limits::{

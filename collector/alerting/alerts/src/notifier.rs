@@ -256,6 +256,11 @@ impl UnsentAlerts {
         dropped
     }
 
+    /// Whether a silenced alert is sent anyway. A receiver that never hears of an incident's end would keep it open for ever.
+    fn passes_silence(&self, alert: &Alert) -> bool {
+        self.router.as_ref().is_some_and(|router| router.awaits_end(alert))
+    }
+
     /// Notes the silenced alerts of some news. An older state of them that still waits must not be sent later.
     fn withhold(&mut self, silenced: &[Alert], batch: &AlertBatch) {
         let Some(router) = &mut self.router else { return };
@@ -438,13 +443,16 @@ impl Notifier {
                 managers.zip(0..).map(|(manager, index)| manager.copy_silences(self.silences.clone(), index)).collect();
             while let Some(batch) = self.batch.recv().await {
                 let (silenced, alerts) = split_silenced(&self.silences, &batch.alerts).await;
-                let audible = AlertBatch { alerts, validity: batch.validity, external_url: batch.external_url.clone() };
                 for receiver in &self.receivers {
                     match receiver.kind {
                         ReceiverKind::Alertmanager => receiver.add(&batch),
                         ReceiverKind::Webhook(_) | ReceiverKind::Chat(_) => {
-                            receiver.unsent().withhold(&silenced, &batch);
-                            receiver.add(&audible);
+                            let (mut audible, muted): (Vec<Alert>, Vec<Alert>) =
+                                silenced.iter().cloned().partition(|alert| receiver.unsent().passes_silence(alert));
+                            receiver.unsent().withhold(&muted, &batch);
+                            audible.extend_from_slice(&alerts);
+                            let external_url = batch.external_url.clone();
+                            receiver.add(&AlertBatch { alerts: audible, validity: batch.validity, external_url });
                         }
                     }
                     let ends = batch.alerts.iter().filter(|alert| alert.state != AlertState::Firing);
@@ -512,7 +520,8 @@ impl Receiver {
             };
             if !matches!(self.kind, ReceiverKind::Alertmanager) {
                 // A silence may have begun while they waited.
-                let (silenced, _) = split_silenced(&silences, &alerts).await;
+                let (mut silenced, _) = split_silenced(&silences, &alerts).await;
+                silenced.retain(|alert| !self.unsent().passes_silence(alert));
                 if !silenced.is_empty() {
                     let mut unsent = self.unsent();
                     unsent.forget(&silenced);

@@ -24,6 +24,11 @@ pub(crate) struct AlertContext<'a> {
     pub(crate) now: Timestamp,
 }
 
+/// Whether an alert is that of an incident.
+pub(crate) fn is_incident(alert: &Alert) -> bool {
+    alert.labels.get("alertname") == ALERT_NAME
+}
+
 /// Whether an alert is that of an incident that a person has taken on. It causes no reminder.
 pub(crate) fn is_acknowledged(alert: &Alert) -> bool {
     find_acknowledgement_text(alert).is_some()

@@ -11,7 +11,7 @@
 //! Start at [`Router::select`].
 
 use super::AlertBatch;
-use crate::incidents::is_acknowledged;
+use crate::incidents::{is_acknowledged, is_incident};
 use crate::tenant_label::TENANT_LABEL;
 use basics::millis;
 use model::LabelSet;
@@ -289,6 +289,12 @@ impl Router {
     pub(super) fn has_told(&self, alert: &Alert) -> bool {
         let delivered = self.alerts.get(&alert_key(alert)).and_then(|known| known.delivered);
         alert.state == AlertState::Firing && delivered.is_some()
+    }
+
+    /// Whether this is the end of an incident that the receiver believes to be open.
+    pub(super) fn awaits_end(&self, alert: &Alert) -> bool {
+        let delivered = self.alerts.get(&alert_key(alert)).and_then(|known| known.delivered);
+        is_incident(alert) && alert.state != AlertState::Firing && delivered.is_some_and(|notice| !notice.is_resolved)
     }
 
     /// What the receiver has been told.

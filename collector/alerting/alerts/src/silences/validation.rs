@@ -48,7 +48,14 @@ impl NewSilence {
         // A start in the past would mute resolutions that were due before the silence existed.
         let starts_ms = requested_start_ms.max(now_ms);
         let reason = one_line("reason", &self.reason, SILENCE_REASON_CHARS_MAX)?;
-        let by = caller.map_or_else(|| one_line("by", &self.by.unwrap_or_default(), AUTHOR_CHARS_MAX), Ok)?;
+        let by = match (caller, &self.by) {
+            (Some(name), _) => name,
+            (None, Some(name)) => one_line("by", name, AUTHOR_CHARS_MAX)?,
+            (None, None) => {
+                let message = "by must be the name of the silence's author; on the command line, pass --by NAME";
+                return Err(ApiError::parameter("by", message));
+            }
+        };
         let matchers = checked_matchers(self.matchers).map_err(|message| ApiError::parameter("matchers", message))?;
         let mut id = [0; 8];
         service::fill_random(&mut id);
