@@ -255,6 +255,7 @@ impl TrackedIncident {
         let is_given_up = has_dead_letter(&findings) && !has_dead_letter(&self.findings);
         let is_news = suspect.is_some()
             || is_given_up
+            || findings.iter().any(|finding| self.is_new_return(finding))
             || last_worsening(&findings) > last_worsening(&self.findings).map(|time| time.saturating_add(AFTERMATH));
         if severity > self.severity || (is_news && self.earlier_notices.len() < NOTICES_MAX) {
             self.earlier_notices.push(Notice { service: self.service.clone(), severity: self.severity });
@@ -266,6 +267,13 @@ impl TrackedIncident {
         if !goes_on {
             self.close(now);
         }
+    }
+
+    /// Whether a resolved exception has come back since the incident was opened, and it does not have that finding yet.
+    fn is_new_return(&self, finding: &Finding) -> bool {
+        let Some(group) = finding.returned_group() else { return false };
+        let is_known = self.findings.iter().any(|old| old.returned_group() == Some(group));
+        !is_known && is_urgent(finding) && finding.since() > self.opened
     }
 
     /// Whether the incident already tracks this finding as ongoing.

@@ -260,8 +260,16 @@ fn decide_all(scene: &Scene, decision: &Decision, second: i64) -> Vec<Triage> {
 
 /// The incidents after a watcher has looked at these seconds.
 fn watch(scene: &Scene, triage: &[Triage], seconds: &[i64]) -> Vec<TrackedIncident> {
+    watch_on(Vec::new(), scene, triage, seconds)
+}
+
+fn watch_on(
+    mut tracked: Vec<TrackedIncident>,
+    scene: &Scene,
+    triage: &[Triage],
+    seconds: &[i64],
+) -> Vec<TrackedIncident> {
     let mut watcher = Watcher::default();
-    let mut tracked = Vec::new();
     for &second in seconds {
         let sources = FindingsSources::new(&scene.logs, &scene.spans);
         let sources = FindingsSources { triage, tracked: &tracked, watch: Some(Watch { is_live: true }), ..sources };
@@ -278,6 +286,19 @@ fn a_return_opens_an_incident_even_if_the_watcher_looks_minutes_later() {
     let tracked = watch(&scene, &decide_all(&scene, &resolution(&[], None), 700), &[ENDS - 200, ENDS]);
     let headlines: Vec<String> = tracked.iter().map(|incident| incident.findings[0].headline()).collect();
     assert_eq!(headlines, [IS_BACK]);
+}
+
+#[test]
+fn a_return_that_joins_an_open_incident_is_notified_once() {
+    let scene = Scene::new(ENDS, |second| {
+        let span = request("shop", "GET /", 9);
+        vec![if second >= ENDS - 280 { thrown(failed(span), "Missing", &traceback("price", 7)) } else { span }]
+    });
+    let notice_count = |all: &[TrackedIncident]| all.iter().map(|one| 1 + one.earlier_notices.len()).sum::<usize>();
+    let opened = watch(&scene, &[], &[ENDS - 160, ENDS - 140]);
+    assert_eq!(notice_count(&opened), 1);
+    let triage = decide_all(&scene, &resolution(&[], None), ENDS - 100);
+    assert_eq!(notice_count(&watch_on(opened, &scene, &triage, &[ENDS - 40, ENDS - 20, ENDS])), 2);
 }
 
 #[test]
