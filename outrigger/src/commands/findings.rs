@@ -232,14 +232,12 @@ fn pattern(pattern: &NewPattern, end: Time, options: &str) -> Vec<String> {
     let news = if pattern.returned_in.is_some() { "resolved exception is back: " } else { "" };
     let is_in_spans = pattern.returned_in.as_deref() == Some("spans");
     let verb = if is_in_spans { "recorded" } else { "logged" };
+    // The occurrences of a returned exception before its resolution are not counted.
+    let is_returned = pattern.returned_in.is_some();
+    let before = if is_returned { String::new() } else { format!("; previously {}", how_often(pattern.before)) };
     let mut lines = vec![
         format!("{}: {news}{}", escaped(&pattern.service), escaped(&uncoloured(&pattern.message))),
-        format!(
-            "  {verb} {} {}; previously {}",
-            how_often(pattern.records),
-            times(pattern.since, pattern.until),
-            how_often(pattern.before)
-        ),
+        format!("  {verb} {} {}{before}", how_often(pattern.records), times(pattern.since, pattern.until)),
     ];
     lines.extend(in_common(&pattern.shared));
     lines.push(command(

@@ -98,6 +98,13 @@ pub(crate) async fn run(command: SilenceCommand) -> Result<(), Failure> {
 }
 
 async fn add(args: AddArgs) -> Result<(), Failure> {
+    // In the syntax of a search, it would be taken for the name of an alert and silence nothing.
+    if let Some(term) = args.matchers.iter().find(|term| term.contains(':') && !term.contains(['=', '~'])) {
+        let matcher = term.replacen(':', "=", 1);
+        return Err(Failure::usage(format!(
+            "write {matcher} to match a label, or alertname={term} for an alert of that name"
+        )));
+    }
     let local_zone = || service::clock::local_zone_name().and_then(|name| Zone::parse(&name));
     let zone = args.tz.or_else(local_zone).unwrap_or_default();
     let body = json!({

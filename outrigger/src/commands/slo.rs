@@ -104,7 +104,14 @@ async fn add(args: AddArgs) -> Result<(), Failure> {
         "environment": connection.environment, "name": args.name, "replace": args.replace,
     });
     let SloName { name } = decode(ApiClient::from_connection(&connection, "/api/v1/slos/add")?.post(&body, "").await?)?;
-    crate::terminal::print(&format!("{}\n", escaped(&name)))
+    crate::terminal::print(&format!("{}\n", escaped(&name)))?;
+    // The SLO is saved, so a caller that may not query just gets no hint.
+    let Ok(response) = get(&connection, "/api/v1/slos", &[("service", args.service)], "").await else { return Ok(()) };
+    let SloList { slos, .. } = decode(&response)?;
+    if slos.iter().any(|slo| slo.name == name && slo.state == SloState::NoRequests) {
+        note("no request matches this SLO yet; check the service and the route against `outrigger services`");
+    }
+    Ok(())
 }
 
 async fn list(connection: &Connection, service: Option<String>, is_json: bool) -> Result<(), Failure> {

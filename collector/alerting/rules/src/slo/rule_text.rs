@@ -144,7 +144,7 @@ impl Slo {
             SummaryLanguage::English => {
                 let fault = latency.map_or("failed".to_owned(), |latency| format!("took over {latency}"));
                 format!(
-                    "{subject}: {share} of recent requests {fault}. At this rate, the error budget of the {objective}% \
+                    "{subject}: {share} of recent requests {fault}. At this rate, a whole error budget of the {objective}% \
                      objective lasts less than {days} days."
                 )
             }
@@ -152,7 +152,7 @@ impl Slo {
                 let fault =
                     latency.map_or("실패했습니다".to_owned(), |latency| format!("{latency}보다 오래 걸렸습니다"));
                 format!(
-                    "{subject}: 최근 요청의 {share}가 {fault}. 이 속도라면 목표 {objective}%의 오류 예산이 {days}일 안에 \
+                    "{subject}: 최근 요청의 {share}가 {fault}. 이 속도라면 목표 {objective}%의 오류 예산 전체가 {days}일 안에 \
                      소진됩니다."
                 )
             }

@@ -194,7 +194,7 @@ fn quotes_and_templates_in_a_name_stay_text() {
     let alert = rules.views().remove(0).rules.pop().unwrap().alerts.remove(0);
     assert_eq!([alert.labels.get("slo"), alert.labels.get("route")], [hostile; 2]);
     let summary = format!(
-        "shop {hostile}: 100% of recent requests failed. At this rate, the error budget of the 99.9% objective lasts less than 5 days."
+        "shop {hostile}: 100% of recent requests failed. At this rate, a whole error budget of the 99.9% objective lasts less than 5 days."
     );
     assert_eq!(alert.annotations, [("summary".to_owned(), summary)]);
 }

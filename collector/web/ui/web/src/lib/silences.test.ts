@@ -10,7 +10,8 @@ test('matchers are read as people type them', () => {
   expect(read('{ job =~ "c.*", zone!="" ,route!~GET.+ }')).toBe('job=~"c.*", zone!="", route!~"GET.+"');
   expect(read('"카드 거절" route="GET /a, \\"b\\""')).toBe('alertname="카드 거절", route="GET /a, \\"b\\""');
   expect(parseMatchers('id=~"\\d+"')?.[0]?.value).toBe('\\d+');
-  for (const malformed of ['', 'job=', '=cart', 'job="cart', 'a=b=c']) expect(read(malformed)).toBeNull();
+  for (const malformed of ['', 'job=', '=cart', 'job="cart', 'a=b=c', 'service:cart'])
+    expect(read(malformed)).toBeNull();
 });
 
 test('a silence until the morning ends at the next 09:00 of the zone', () => {

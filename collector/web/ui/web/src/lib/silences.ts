@@ -19,6 +19,8 @@ export function parseMatchers(text: string): Matcher[] | null {
     const found = TERM.exec(rest);
     if (!found) return null;
     const [term, name = 'alertname', operator = '=', value = ''] = found;
+    // `service:cart` is the syntax of a search. As the name of an alert, it would silence nothing.
+    if (!found[1] && /^[^"]*:/.test(value)) return null;
     matchers.push({
       name,
       value: value.startsWith('"') ? unquote(value) : value,

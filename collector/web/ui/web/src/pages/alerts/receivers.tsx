@@ -15,6 +15,8 @@ export function Receivers({ all, isRequested }: { all: Alerting; isRequested: bo
   const [state, setState] = useState<'idle' | 'busy' | ApiError>('idle');
   const receivers = all.receivers.filter(({ failing }) => isRequested || failing);
   if (receivers.length === 0) return isRequested ? <NoReceivers /> : null;
+  const hasFailedTest = (name: string) =>
+    results.some(({ receiver, is_accepted }) => receiver === name && !is_accepted);
   const test = (receiver?: string) => {
     setState('busy');
     setResults(results.filter((result) => receiver && result.receiver !== receiver));
@@ -28,7 +30,8 @@ export function Receivers({ all, isRequested }: { all: Alerting; isRequested: bo
       <ul aria-live="polite">
         {receivers.map(({ name, failing, reason }) => (
           <li key={name}>
-            <code>{name}</code> {failing ? <span class="wrong">{text().receiverFails}</span> : text().receiverWorks}{' '}
+            <code>{name}</code>{' '}
+            {failing || hasFailedTest(name) ? <span class="wrong">{text().receiverFails}</span> : text().receiverWorks}{' '}
             {reason && `(${reason}) `}
             {all.may_change && all.receivers.length > 1 && (
               <button

@@ -147,7 +147,6 @@ function Service({ service }: { service: string }) {
               {series ? (
                 <Timeline
                   service={service}
-                  own={own}
                   course={portrait.value.course}
                   series={series}
                   range={within}

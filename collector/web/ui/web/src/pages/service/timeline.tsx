@@ -3,7 +3,8 @@ import { useMemo } from 'preact/hooks';
 import { duration, short } from '../../frame/figures';
 import type { Range } from '../../frame/range';
 import { clock } from '../../frame/time';
-import { type Course, type Series } from '../../lib/request-series';
+import { condition } from '../../lib/query-syntax';
+import type { Course, Series } from '../../lib/request-series';
 import type { Findings } from '../../lib/findings';
 import type { Runtime } from '../../lib/instances';
 import { at } from '../../lib/scale';
@@ -21,8 +22,6 @@ const VERSIONS_MAX = 6;
 
 interface Drawn {
   service: string;
-  /** The search for the spans of the service, or of its chosen instance. */
-  own: string;
   course: Course;
   series: Series;
   range: Range;
@@ -30,7 +29,7 @@ interface Drawn {
   isLate: boolean;
 }
 
-export function Timeline({ service, own, course, series, range, releases, isLate }: Drawn) {
+export function Timeline({ service, course, series, range, releases, isLate }: Drawn) {
   const { start, interval } = course;
   const bars = series.all.map((all, index) => ({
     start: start + index * interval,
@@ -53,7 +52,8 @@ export function Timeline({ service, own, course, series, range, releases, isLate
   }));
   const times = useMemo(() => series.all.map((_, index) => (start + (index + 0.5) * interval) / 1000), [series]);
   const lines = useMemo(() => PERCENTILES.map((name) => ({ name, values: series[name] })), [series]);
-  const requests = `${own} (kind in (server, consumer) OR NOT (parent_span_id:* OR kind in (client, producer)))`;
+  // A panel or an alert outlives the instance that the page may be narrowed to.
+  const requests = `${condition('service', service)} (kind in (server, consumer) OR NOT (parent_span_id:* OR kind in (client, producer)))`;
   const percentiles = PERCENTILES.map((name) => `${name}(duration) as ${name}`).join(', ');
   return (
     <div class="timeline">
