@@ -10,6 +10,7 @@ const PEERS: &[(&str, &str)] = &[
     ("broker", "brokers"),
     ("metrics", "prometheus"),
     ("month", "browser"),
+    ("dashboard", "browser"),
     ("clickhouse", "clickhouse"),
     ("clickhouse", "browser"),
     ("versus", "sdks"),
