@@ -3,19 +3,18 @@
 //!
 //! A real browser opens the dashboard with a range that ends now, so all requests of the page count, including those of
 //! the navigation. The twelve queries are those that the page sent, repeated without sharing. The clocks of the ten tabs
-//! are spread over one refresh interval.
+//! are spread over one refresh interval. The collector's background work counts too, so the ratios err on the high side.
 
 use crate::day::{QueryClient, TIMEOUT};
 use crate::first_page::{FleetPageSettings, send_hour};
 use crate::pages::{Browser, Visit};
 use crate::pods::{put_series, remote_write};
-use crate::process::{process_cpu, with_cpu_ms};
+use crate::process::with_cpu_ms;
 use crate::report::{Report, scratch_dir};
-use crate::stats::{median, millis};
+use crate::stats::median;
 use clap::Parser;
 use model::{LabelSet, NAME_LABEL, TimeRange};
 use std::io;
-use std::time::{Duration, Instant};
 use testkit::http_client::HttpConnection;
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 
@@ -25,8 +24,6 @@ const PANELS: usize = 12;
 const TABS: i64 = 10;
 /// How often a dashboard refreshes, and how often a series has a sample.
 const INTERVAL_MS: i64 = 30_000;
-/// Long enough for each periodic task of the collector to run.
-const IDLE_TIME: Duration = Duration::from_secs(60);
 const JOBS: usize = 60;
 const PODS_PER_JOB: usize = 20;
 /// The routes of the panels' queries begin with these.
@@ -41,25 +38,6 @@ pub struct DashboardSettings {
     /// Each figure is the median of this many rounds.
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(i64).range(1..=9))]
     rounds: i64,
-}
-
-/// The work of a collector that gets no requests. A browser takes longer than the queries alone, so it would be charged
-/// for more of that work.
-struct Idle {
-    /// Of one core.
-    share: f64,
-}
-
-impl Idle {
-    fn measure(process: &OutriggerProcess) -> io::Result<Idle> {
-        let before = process_cpu(process.id())?;
-        std::thread::sleep(IDLE_TIME);
-        Ok(Idle { share: process_cpu(process.id())?.saturating_sub(before).div_duration_f64(IDLE_TIME) })
-    }
-
-    fn cpu_ms_since(&self, begun: Instant) -> f64 {
-        millis(begun.elapsed()) * self.share
-    }
 }
 
 /// Measures, and prints each figure once.
@@ -87,21 +65,16 @@ pub fn run(settings: &DashboardSettings) -> io::Result<()> {
     };
     // The first visit fills the caches of the stores, and that of the browser.
     visit(0, 1)?;
-    let idle = Idle::measure(&process)?;
-    report.line(&format!("idle: {:.1} ms of CPU time a second, which is subtracted", 1_000.0 * idle.share));
     let mut page_ratios = Vec::new();
     let mut tab_ratios = Vec::new();
     for round in 1..=settings.rounds {
-        let begun = Instant::now();
         let one = visit(2 * round - 1, 1)?;
-        let one_ms = one.cpu_ms - idle.cpu_ms_since(begun);
+        let one_ms = one.cpu_ms;
 
-        let begun = Instant::now();
-        let queries_ms = repeat(&process, &panel_queries(&one, 1)?)? - idle.cpu_ms_since(begun);
+        let queries_ms = repeat(&process, &panel_queries(&one, 1)?)?;
 
-        let begun = Instant::now();
         let ten = visit(2 * round, TABS)?;
-        let ten_ms = ten.cpu_ms - idle.cpu_ms_since(begun);
+        let ten_ms = ten.cpu_ms;
         panel_queries(&ten, TABS)?;
 
         let requests = one.requests.len();
