@@ -73,9 +73,7 @@ fn check_results(process: &OutriggerProcess) {
     assert_eq!(collect_services(&errors), loggers());
     assert_eq!(errors.as_array().unwrap().len(), loggers().len() * 2 * ROUNDS);
     let findings = ask("/api/v1/findings?since=1h&limit=50");
-    let mut named = collect_services(&findings["patterns"]);
-    named.remove("kubernetes-events");
-    assert_eq!(named, loggers(), "{findings}");
+    assert_eq!(collect_services(&findings["patterns"]), loggers(), "{findings}");
     for finding in findings["patterns"].as_array().unwrap() {
         let records = found(finding["q"].as_str().unwrap());
         assert_eq!(finding["records"], records.as_array().unwrap().len(), "{}", finding["q"]);
@@ -107,7 +105,8 @@ fn check_results(process: &OutriggerProcess) {
     );
     let joined = collect_services(&found("level:error body:/(?s)failed.*\\n.*card expired/"));
     assert_eq!(joined, ["log4j-text", "logback-text", "python-text"].map(str::to_owned).into());
-    assert_eq!(found("service=kubernetes-events level:warn Back-off").as_array().unwrap().len(), ROUNDS);
+    // The event of a pod belongs to that pod's service.
+    assert_eq!(found("service=pino level:warn Back-off").as_array().unwrap().len(), ROUNDS);
 }
 
 mod suite_properties {
