@@ -46,12 +46,13 @@ async def follow(client, hint):
     return await ask(client, hint["tool"], **hint["arguments"])
 
 
-async def lead_to_causes(tenant, causes):
+async def lead_to_causes(tenant, causes, is_of_pods=False):
     """From the first suggestion for each fault on, always takes the first suggestion, until the evidence is there."""
     async with over_http(tenant) as client:
         findings = await ask(client, "findings")
+        faults = [(fault["service"], "infrastructure" in fault) for fault in findings["data"]["faults"]]
         for service, is_cause in causes.items():
-            index = [fault["service"] for fault in findings["data"]["faults"]].index(service)
+            index = faults.index((service, is_of_pods))
             hint = next(hint for hint in findings["next"] if hint["why"].startswith(f"faults[{index}]"))
             answer, calls = await follow(client, hint), 2
             if not is_cause(answer["data"]):
@@ -72,6 +73,10 @@ def restarts_at_its_limit(data):
     return most("k8s_container_restarts") > 0 and most("process_memory_usage_bytes") > 0.9 * most("k8s_container_memory_limit_bytes")
 
 
+def is_killed_for_memory(data):
+    return any(pod["restarts"] > 0 and pod["restart_reason"] == "OOMKilled" for pod in data["pods"])
+
+
 async def every_tool_answers_and_every_suggestion_works():
     async with over_http("shop") as client:
         trace = (await ask(client, "traces", q="service=payment status:error kind=server"))["data"]["traces"][0]["trace_id"]
@@ -90,6 +95,8 @@ async def every_tool_answers_and_every_suggestion_works():
             ("journey", {"trace_id": trace}, "POST /charges"),
             ("services", {}, "checkout"),
             ("services", {"service": "cart"}, "redis"),
+            ("infrastructure", {}, "node-1"),
+            ("infrastructure", {"kind": "workload", "name": "payment", "namespace": "shop"}, "Deployment"),
             ("metrics", {"query": "sum by (job) (process_memory_usage_bytes)"}, "payment"),
             ("metrics", {"query": "process_memory_usge"}, "series"),
             ("names", {"q": "paymnt"}, "payment"),
@@ -202,6 +209,7 @@ async def main():
         "thumbs": restarts_at_its_limit,
         "mail": logged("88421", "postal code"),
     })
+    await lead_to_causes("mill", {"thumbs": is_killed_for_memory}, is_of_pods=True)
     await every_tool_answers_and_every_suggestion_works()
     await large_things_are_cut_and_nothing_is_skipped()
     await odd_data_gives_true_answers()
