@@ -209,13 +209,19 @@ def run_job(cluster, job, outrigger):
     namespace, name, pod = job["metadata"]["namespace"], job["metadata"]["name"], job["spec"]["template"]["spec"]
     objects = list_objects(cluster, "configmaps,secrets")
     check_pod(cluster, job, objects)
-    [container], [config_map] = pod["containers"], [volume["configMap"]["name"] for volume in pod["volumes"] if "configMap" in volume]
+    [container] = pod["containers"]
+    mounts = {mount["name"]: mount["mountPath"] for mount in container["volumeMounts"]}
     folder = Path(tempfile.mkdtemp(dir=cluster.folder))
     (folder / "tokens.yaml").write_text("tokens: []")
     (folder / "token").write_text("test")
-    for file, text in objects["ConfigMap", namespace, config_map]["data"].items():
-        (folder / file).write_text(text.replace(" /run/secrets", f" {folder}").replace("/etc/outrigger", str(folder)))
-    environment = {key: value.replace("/etc/outrigger", str(folder)) for key, value in variables(container).items()}
+    for volume in pod["volumes"]:
+        if "configMap" not in volume:
+            continue
+        mount = Path(f"{folder}{mounts[volume['name']]}")
+        mount.mkdir(parents=True)
+        for file, text in objects["ConfigMap", namespace, volume["configMap"]["name"]]["data"].items():
+            (mount / file).write_text(text.replace(" /run/secrets", f" {folder}").replace("/etc/outrigger", f"{folder}/etc/outrigger"))
+    environment = {key: value.replace("/etc/outrigger", f"{folder}/etc/outrigger") for key, value in variables(container).items()}
     for variable in container["env"]:
         source = variable.get("valueFrom", {})
         if secret := source.get("secretKeyRef"):
