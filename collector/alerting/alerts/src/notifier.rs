@@ -4,7 +4,8 @@
 //! - each receiver has its own list of unsent alerts, so a slow or unreachable receiver delays no other;
 //! - the newest state of an alert is sent, including its resolution, however long the receiver was unreachable;
 //! - a receiver that permanently refuses one alert still gets the others. That alert is kept ([`refused`]);
-//! - a silenced alert reaches no webhook and no chat. Alertmanagers get it, and the silence too ([`silence_copies`]);
+//! - a silenced alert reaches no webhook and no chat, except the end of an incident that they know of. Alertmanagers get it,
+//!   and the silence too ([`silence_copies`]);
 //! - a message to a webhook or a chat has the alerts of one tenant;
 //! - the path and query of a receiver's URL are secret: they appear in no log and no response.
 //!

@@ -5,7 +5,8 @@
 //! - it applies from its start to its end, or with a [`Recurrence`] during the occurrences between the two;
 //! - a tenant's silence applies only to that tenant's alerts. One that was made in an Alertmanager applies as it does
 //!   there;
-//! - an alert that ends while it is silenced is not announced as resolved, even after the silence has ended.
+//! - an alert that ends while it is silenced is not announced as resolved, even after the silence has ended. The notifier
+//!   makes an exception for an incident that the receiver has been told of.
 //!
 //! Start at [`Silences::add`] and [`SilenceSnapshot::is_muted`].
 
