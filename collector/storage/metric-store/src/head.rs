@@ -224,12 +224,17 @@ impl Head {
         Moment { births: table.births, writes: table.writes }
     }
 
-    /// Calls `each` for the series of a tenant, or of one of its metrics, with their slot numbers. Holds the lock for one chunk of
+    /// The names of a tenant's metrics, in any order.
+    pub(crate) fn metric_names(&self, tenant: TenantId) -> Vec<Arc<str>> {
+        self.read().tenants.get(&tenant).into_iter().flat_map(HashMap::keys).cloned().collect()
+    }
+
+    /// Calls `each` for the series of some metrics of a tenant, with their slot numbers. Holds the lock for one chunk of
     /// series at a time, including the calls.
     pub(crate) fn each_series<E>(
         &self,
         tenant: TenantId,
-        metric: Option<&str>,
+        metrics: &[Arc<str>],
         moment: Moment,
         between: &dyn Fn() -> Result<(), E>,
         each: &mut dyn FnMut(u32, &Slot) -> Result<(), E>,
@@ -237,10 +242,7 @@ impl Head {
         let positions: Vec<u32> = {
             let table = self.read();
             let Some(names) = table.tenants.get(&tenant) else { return Ok(()) };
-            match metric {
-                Some(metric) => names.get(metric).cloned().unwrap_or_default(),
-                None => names.values().flatten().copied().collect(),
-            }
+            metrics.iter().filter_map(|metric| names.get(metric)).flatten().copied().collect()
         };
         for some in positions.chunks(SERIES_AT_ONCE) {
             between()?;

@@ -173,24 +173,48 @@ impl SeriesSnapshot {
         Ok(parts.filter(move |(_, part)| overlaps_part(first_ms, last_ms, part.entry())))
     }
 
+    /// The metrics of a head whose names match. A pattern for the name is tested once for each metric, so that the series of the
+    /// others are never read.
+    fn select_metrics(
+        &self,
+        head_number: usize,
+        selection: &SeriesSelection,
+        watch: &dyn QueryWatch,
+    ) -> Result<Vec<Arc<str>>, SeriesError> {
+        if let Some(metric) = selection.matchers.iter().find_map(matcher_metric) {
+            return Ok(vec![metric.into()]);
+        }
+        let (head, tenant, _) = &self.heads[head_number];
+        let mut metrics = head.metric_names(*tenant);
+        for matcher in selection.matchers.iter().filter(|matcher| *matcher.name == *NAME_LABEL) {
+            let mut matching = Vec::new();
+            for metric in metrics {
+                watch.worked(metric.len())?;
+                if matcher.matches_reporting(&metric, &|work| watch.worked(work))? {
+                    matching.push(metric);
+                }
+            }
+            metrics = matching;
+        }
+        Ok(metrics)
+    }
+
     /// Matches the values of a label against a regular expression. That may be slow and the writer waits for the head's lock, so the
     /// values are copied out first.
     fn match_texts(
         &self,
         head_number: usize,
-        selection: &SeriesSelection,
-        index: usize,
+        metrics: &[Arc<str>],
+        matcher: &LabelMatcher,
         known: &mut RegexResults,
         watch: &dyn QueryWatch,
     ) -> Result<(), SeriesError> {
         let (head, tenant, moment) = &self.heads[head_number];
-        let matcher = &selection.matchers[index];
         if !matches!(matcher.test, LabelTest::Pattern(_)) {
             return Ok(());
         }
-        let metric = selection.matchers.iter().find_map(matcher_metric);
         let mut texts: HashMap<usize, Arc<str>, TextHash> = HashMap::default();
-        head.each_series(*tenant, metric, *moment, &|| watch.worked(0), &mut |_, slot| {
+        head.each_series(*tenant, metrics, *moment, &|| watch.worked(0), &mut |_, slot| {
             if let Some(value) = slot.labels.value(&matcher.name) {
                 let index = value.as_ptr().addr();
                 if !known.contains_key(&index) {
@@ -216,13 +240,13 @@ impl SeriesSnapshot {
         watch: &dyn QueryWatch,
         each: EachOpen<'_>,
     ) -> Result<(), SeriesError> {
-        let metric = selection.matchers.iter().find_map(matcher_metric);
         let mut known: Vec<RegexResults> = vec![HashMap::default(); selection.matchers.len()];
         for (number, (head, tenant, moment)) in self.heads.iter().enumerate() {
-            for (index, known) in known.iter_mut().enumerate() {
-                self.match_texts(number, selection, index, known, watch)?;
+            let metrics = self.select_metrics(number, selection, watch)?;
+            for (matcher, known) in selection.matchers.iter().zip(&mut known) {
+                self.match_texts(number, &metrics, matcher, known, watch)?;
             }
-            head.each_series(*tenant, metric, *moment, &|| watch.worked(0), &mut |index, slot| {
+            head.each_series(*tenant, &metrics, *moment, &|| watch.worked(0), &mut |index, slot| {
                 let Some(open) = &slot.open else { return Ok(()) };
                 let range = (selection.first_ms, selection.last_ms);
                 if open.meets(kinds, range)
