@@ -136,6 +136,10 @@ impl Inflater {
     /// Decompresses the front of `input`, which is shortened by what was used, and appends at most
     /// [`INFLATE_STEP_BYTES`] to `out`.
     pub fn step(&mut self, input: &mut &[u8], out: &mut Vec<u8>) -> Result<InflateStep, CodecError> {
+        // A finished member or frame holds nothing back, so no space has to be cleared for it.
+        if input.is_empty() && self.is_at_end {
+            return Ok(InflateStep::NeedsInput);
+        }
         let start = out.len();
         let left = self.limit_bytes.saturating_sub(self.produced_bytes);
         // One byte more than allowed, to see whether the body exceeds the limit.

@@ -22,6 +22,8 @@ use tokio::time::Instant;
 
 const TYPES: &str = "application/openmetrics-text;version=1.0.0,application/openmetrics-text;version=0.0.1;q=0.75,\
     text/plain;version=0.0.4;q=0.5,*/*;q=0.1";
+/// Pages compress ten to twenty times.
+const COMPRESSION_RATIO: usize = 20;
 const AGENT: &str = concat!("Outrigger/", env!("CARGO_PKG_VERSION"));
 
 /// A page, with the memory that it takes.
@@ -54,8 +56,7 @@ pub(crate) async fn fetch(target: &Target, client: &HttpClient, turn: &Turn<'_>)
         collect(body, header_text(&head.headers, CONTENT_LENGTH).parse().ok(), &limits).await.map_err(explain)?;
     let mut charge = Charge::new(reservation);
     if header_text(&head.headers, CONTENT_ENCODING).eq_ignore_ascii_case("gzip") {
-        // Pages compress ten to twenty times.
-        let bytes = 20 * body.len();
+        let bytes = COMPRESSION_RATIO * body.len();
         let mut decompress = || inflate(&body, limits.bytes_max, &mut charge);
         let plain = if bytes > INLINE_BYTES_MAX { tokio::task::block_in_place(decompress) } else { decompress() };
         let plain = plain.map_err(explain)?;
@@ -134,6 +135,7 @@ pub(crate) fn inflate(mut packed: &[u8], bytes_max: u64, charge: &mut Charge) ->
     charge.add(2 * INFLATER_BYTES).map_err(memory_error)?;
     let mut inflater = Inflater::new(Coding::Gzip, bytes_max);
     let mut plain = Vec::new();
+    charge.reserve(&mut plain, expected_bytes(packed, bytes_max) + INFLATE_STEP_BYTES).map_err(memory_error)?;
     loop {
         charge.reserve(&mut plain, INFLATE_STEP_BYTES).map_err(memory_error)?;
         if inflater.step(&mut packed, &mut plain).map_err(inflate_error)? == InflateStep::NeedsInput {
@@ -142,6 +144,13 @@ pub(crate) fn inflate(mut packed: &[u8], bytes_max: u64, charge: &mut Charge) ->
             return Ok(plain);
         }
     }
+}
+
+/// The length that ends a member of gzip (RFC 1952), as far as it is plausible. A buffer of that size is never copied to grow.
+fn expected_bytes(packed: &[u8], bytes_max: u64) -> usize {
+    let declared = packed.last_chunk().map_or(0, |length| u32::from_le_bytes(*length));
+    let allowed = usize::try_from(u64::from(declared).min(bytes_max)).unwrap_or(usize::MAX);
+    allowed.min(COMPRESSION_RATIO * packed.len())
 }
 
 /// Reports a failed decompression as an error of reading the body.
