@@ -97,10 +97,26 @@ impl Finder {
                 has_changed = true;
             }
         }
-        let problems: BTreeSet<String> = self.sources.iter().flat_map(Source::problems).collect();
+        let problems = self.problems_with_jobs();
         has_changed |= problems != self.source_problems;
         self.source_problems = problems;
         has_changed.then(|| self.found())
+    }
+
+    /// The problems of all sources, each with the jobs that it affects.
+    fn problems_with_jobs(&self) -> BTreeSet<String> {
+        let mut jobs_by_problem: BTreeMap<String, BTreeSet<&str>> = BTreeMap::new();
+        for (position, source) in self.sources.iter().enumerate() {
+            let users = self.jobs.iter().filter(|job| job.sources.contains(&position));
+            for problem in source.problems() {
+                jobs_by_problem.entry(problem).or_default().extend(users.clone().map(|job| &*job.settings.name));
+            }
+        }
+        let mut problems = BTreeSet::new();
+        for (problem, jobs) in jobs_by_problem {
+            problems.insert(format!("{problem} (used by {})", Vec::from_iter(jobs).join(", ")));
+        }
+        problems
     }
 
     /// Reads the configuration if one of its files has changed, and returns whether one has.
