@@ -17,9 +17,13 @@
 #
 #     export COMPOSE_PROFILES=kafka QUEUE_BACKEND_URL=kafka://kafka:9092
 #
-# To store telemetry in ClickHouse, set these. For both Kafka and ClickHouse, separate the profiles by a comma.
+# To store telemetry in ClickHouse, set these. Separate several profiles by commas.
 #
 #     export COMPOSE_PROFILES=clickhouse CLICKHOUSE_URL=http://clickhouse:8123
+#
+# To see this Linux machine on the Infrastructure page, set these.
+#
+#     export COMPOSE_PROFILES=host SCRAPE_FILE=scrape-host.yaml HOST_NAME=$(hostname)
 #
 # The web UI is at http://127.0.0.1:7070 and asks for the token once. Grafana is at http://127.0.0.1:3000, and its dashboards are in the
 # folder Outrigger. Senders present the token:
@@ -28,8 +32,8 @@
 #     export OTEL_EXPORTER_OTLP_HEADERS="authorization=Bearer%20$(cat secrets/fleet.token)"
 #
 # A single shared token is only for trying it out. Otherwise give each caller its own, with only the scopes it needs.
-# An edit of secrets/hashes/tokens.yaml, docker/ingestion-rules.yaml or docker/dashboards/ takes effect within seconds, and one of the
-# other files in docker/ after `docker compose restart`.
+# An edit of secrets/hashes/tokens.yaml, docker/ingestion-rules.yaml, docker/scrape.yaml or docker/dashboards/ takes effect within
+# seconds, and one of the other files in docker/ after `docker compose restart`.
 # Ports are opened on the loopback of this machine only. Before opening others, read docs/operations/security.md on TLS.
 # `cargo xtask test compose` checks this file against the program. `cargo xtask test containers` starts it, but has never been run.
 x-logging: &logging
@@ -41,7 +45,7 @@ x-proxy: &proxy
   HTTPS_PROXY: ${HTTPS_PROXY:-}
   HTTP_PROXY: ${HTTP_PROXY:-}
   ALL_PROXY: ${ALL_PROXY:-}
-  NO_PROXY: collector,cache-proxy,queue-bridge,clickhouse,${NO_PROXY:-}
+  NO_PROXY: collector,cache-proxy,queue-bridge,clickhouse,node-exporter,${NO_PROXY:-}
 
 x-outrigger: &outrigger
   image: outrigger
@@ -67,6 +71,7 @@ services:
       <<: *proxy
       OUTRIGGER_CONFIG: /etc/outrigger/collector.yaml
       CLICKHOUSE_URL: ${CLICKHOUSE_URL:-}
+      SCRAPE_FILE: ${SCRAPE_FILE:-scrape.yaml}
     mem_limit: 4g
     ports:
       - "127.0.0.1:4317:4317"
@@ -103,6 +108,25 @@ services:
       interval: 10s
       timeout: 5s
       start_period: 60s
+
+  # Measures the CPU, memory and disks of this machine. It can read the files that every user can read, and has no published port.
+  node-exporter:
+    image: quay.io/prometheus/node-exporter:v1.9.1
+    profiles: [host]
+    # The network figures would be those of the container.
+    command: [--path.rootfs=/host, --no-collector.netdev]
+    # The Infrastructure page shows this name.
+    hostname: ${HOST_NAME:-docker-host}
+    # The list of file systems is that of the machine's first process.
+    pid: host
+    restart: unless-stopped
+    mem_limit: 128m
+    logging: *logging
+    volumes:
+      - /:/host:ro,rslave
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
 
   # One address for the cache of every service. Its callers' tokens have the scope `cache`.
   cache-proxy:

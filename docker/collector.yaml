@@ -11,8 +11,7 @@ collector:
   metrics: { resource_labels: [service.name, service.namespace, deployment.environment.name] }
   ingestion_rules: /etc/outrigger/ingestion-rules.yaml
   dashboards: { folder: /etc/outrigger/dashboards }
-  # To scrape exporters, put a prometheus.yml into this folder.
-  # scrape: { files: [/etc/outrigger/prometheus.yml] }
+  scrape: { files: ["/etc/outrigger/${env:SCRAPE_FILE:-scrape.yaml}"] }
   # To receive syslog, also publish this port in docker-compose.yml.
   # syslog: [{ protocol: tcp, listen: "0.0.0.0:5514", allow: [172.16.0.0/12] }]
   # Without a URL, the embedded store is used; see docs/operations/clickhouse.md.

@@ -1,6 +1,7 @@
 //! `docker-compose.yml` and the files that it hands to its containers: every path, port, name and secret in them fits the others
 //! and the program. No container is run.
 
+use crate::endings::start_ready;
 use crate::queue::deployment::Replica;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,11 +10,12 @@ use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
-use testkit::http_client::HttpConnection;
-use testkit::outrigger_process::binary_path;
+use testkit::http_client::{self, HttpConnection};
+use testkit::outrigger_process::{ProcessPlan, binary_path};
 use testkit::rabbitmq::RabbitMq;
 use testkit::{DEADLINE, eventually, reserve_address};
 use tests::environment::{repository, require_program, suite_command};
+use tests::real_input::ExternalProcess;
 
 /// Reads YAML with Debian's Python and its PyYAML.
 pub(crate) fn yaml(text: &str) -> Value {
@@ -145,10 +147,7 @@ mod suite_compose {
             let config = service_config(service).replace("/run/secrets/token", "/run/secrets/fleet.token");
             let config = config.replace("/run/secrets", &secrets.display().to_string());
             let config = config.replace("/var/lib/outrigger", &dir.path().display().to_string());
-            let rules = repository().join("docker/ingestion-rules.yaml");
-            let config = config.replace("/etc/outrigger/ingestion-rules.yaml", &rules.display().to_string());
-            let dashboards = repository().join("docker/dashboards/");
-            let config = config.replace("/etc/outrigger/dashboards", &dashboards.display().to_string());
+            let config = config.replace("/etc/outrigger", &repository().join("docker").display().to_string());
             let path = dir.path().join("outrigger.yaml");
             fs::write(&path, config).unwrap();
             let checked = Command::new(binary_path()).args(["check", "--config"]).arg(&path).output().unwrap();
@@ -220,6 +219,44 @@ mod suite_compose {
         assert_eq!(collector["environment"]["CLICKHOUSE_URL"], "");
         assert!(collector["environment"]["NO_PROXY"].as_str().unwrap().contains(",clickhouse,"));
         assert_eq!(yaml(&service_config(collector))["collector"]["clickhouse"]["url"], "${env:CLICKHOUSE_URL:-}");
+    }
+
+    /// The exporter runs with the arguments of its container, and is scraped as the file of the profile says.
+    #[test]
+    fn the_profile_host_puts_the_machine_on_the_infrastructure_page() {
+        require_program("prometheus-node-exporter");
+        assert!(file("docker-compose.yml").contains("COMPOSE_PROFILES=host SCRAPE_FILE=scrape-host.yaml"));
+        let compose = compose_with(&["--profile", "host"]);
+        let collector = &compose["services"]["collector"];
+        let exporter = &compose["services"]["node-exporter"];
+        assert_eq!(collector["environment"]["SCRAPE_FILE"], "scrape.yaml");
+        assert!(service_config(collector).contains("${env:SCRAPE_FILE:-scrape.yaml}"));
+        assert!(collector["environment"]["NO_PROXY"].as_str().unwrap().contains(",node-exporter,"));
+        assert!(exporter["ports"].is_null(), "it has no password");
+        assert_eq!(texts(&exporter["volumes"]), ["/:/host:ro,rslave"]);
+
+        let dir = tempfile::tempdir().unwrap();
+        let address = reserve_address().unwrap();
+        let mut command = Command::new("prometheus-node-exporter");
+        command.args(texts(&exporter["command"]).iter().map(|argument| argument.replace("=/host", "=/")));
+        command.arg(format!("--web.listen-address={address}"));
+        let _exporter = ExternalProcess::start("node_exporter", command, address, dir.path());
+
+        let jobs = dir.path().join("scrape-host.yaml");
+        fs::write(&jobs, file("docker/scrape-host.yaml").replace("node-exporter:9100", &address.to_string())).unwrap();
+        fs::write(dir.path().join("scrape.yaml"), file("docker/scrape.yaml")).unwrap();
+        let collector_yaml = format!("  scrape: {{ files: [{}] }}\n", jobs.display());
+        let process = start_ready(&ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) });
+        let name = fs::read_to_string("/proc/sys/kernel/hostname").unwrap();
+        eventually("the machine is listed with its memory", || {
+            let listed = http_client::get(process.web, "/api/v1/infrastructure", DEADLINE).unwrap().json().unwrap();
+            let host = &listed["hosts"][0];
+            if host["name"] == name.trim() && host["memory_ratio"].is_number() {
+                Ok(())
+            } else {
+                Err(listed.to_string())
+            }
+        });
     }
 
     /// The arguments of the container are tried on the server that the tests have.
@@ -357,7 +394,7 @@ mod suite_compose {
 
     #[test]
     fn every_container_has_limits_and_our_image_is_never_pulled() {
-        let all = compose_with(&["--profile", "clickhouse", "--profile", "kafka"]);
+        let all = compose_with(&["--profile", "clickhouse", "--profile", "kafka", "--profile", "host"]);
         for (name, service) in all["services"].as_object().unwrap() {
             assert!(!service["mem_limit"].is_null() && service["logging"]["options"]["max-size"].is_string(), "{name}");
         }

@@ -467,7 +467,7 @@ pub(crate) const SUITES: &[Suite] = &[
         budget: seconds(60),
         installation: seconds(100),
         load: Load::HalfCore,
-        needs: &[MICROMAMBA, Need::Node, PYTHON, YAML, COMPOSE, CACHE_CLIENTS, RABBITMQ],
+        needs: &[MICROMAMBA, Need::Node, PYTHON, YAML, COMPOSE, CACHE_CLIENTS, RABBITMQ, NODE_EXPORTER],
         ..USUAL
     },
     Suite {
