@@ -166,4 +166,13 @@ async fn a_pod_that_the_cluster_receiver_reports_reaches_its_service_with_its_ev
         let (status, response) = collector.get(&format!("/api/v1/infrastructure/details?{target}")).await;
         assert_eq!(status, want, "{target}: {response}");
     }
+
+    let twin = json!({ "k8s.namespace.name": "staging", "k8s.pod.name": POD });
+    send(&collector, "/v1/metrics", json!({ "resourceMetrics": [gauge(&twin, "k8s.pod.phase", [2; 3])] })).await;
+    for target in ["workload=cart", &format!("pod={POD}")] {
+        let (status, response) = collector.get(&format!("/api/v1/infrastructure/details?{target}")).await;
+        assert!(status == 400 && response.to_string().contains("name one of shop, staging"), "{response}");
+        let (_, details) = collector.get(&format!("/api/v1/infrastructure/details?{target}&namespace=staging")).await;
+        assert_eq!(details["pod_count"], 1, "{details}");
+    }
 }

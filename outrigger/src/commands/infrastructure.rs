@@ -135,7 +135,11 @@ fn host_table(hosts: &[Host]) -> String {
         return String::new();
     }
     let rows = hosts.iter().map(|host| {
-        let calm = if host.is_ready == Some(false) { "not ready" } else { "" };
+        let calm = match host.is_ready {
+            Some(false) => "not ready",
+            _ if host.is_silent => "no metrics",
+            _ => "",
+        };
         [
             host.name.clone(),
             percent(host.cpu_ratio),

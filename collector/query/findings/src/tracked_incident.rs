@@ -61,6 +61,17 @@ impl TrackedIncident {
         harm.map(Finding::since).fold(cause.since(), Timestamp::min)
     }
 
+    /// The finding whose headline stands for it. That is its cause, unless a host or workload has recovered while another
+    /// fault keeps the incident open.
+    pub fn leading_finding(&self) -> Option<&Finding> {
+        let cause = self.findings.first()?;
+        let has_recovered = cause.infrastructure().is_some() && cause.until().is_some();
+        if self.closed.is_some() || !has_recovered {
+            return Some(cause);
+        }
+        self.followed().find(|finding| finding.until().is_none()).or(Some(cause))
+    }
+
     /// When its last finding ended; `None` while it is open.
     pub fn until(&self) -> Option<Timestamp> {
         let closed = self.closed?;

@@ -4,7 +4,7 @@
 
 use crate::charts::{Chart, charts};
 use crate::inspection::{Inspection, Placements, to_stretch};
-use crate::limits::{CHARTED_PODS_MAX, DETAILED_PODS_MAX, LOOKBACK_MS};
+use crate::limits::{CHARTED_PODS_MAX, DETAILED_PODS_MAX, LOOKBACK_MS, SILENT_LISTED_MS};
 use crate::measurement::{Measurement, Source};
 use crate::object::{Key, ObjectId, ObjectKind, node_of};
 use crate::pods::{Pod, PodState, Usage};
@@ -49,6 +49,8 @@ pub struct Host {
     pub id: ObjectId,
     /// `None` for a host that is no node.
     pub is_ready: Option<bool>,
+    /// Its metrics have stopped within the last 15 minutes.
+    pub is_silent: bool,
     /// The share of its CPU time that is in use.
     pub cpu: Option<f64>,
     /// The share of its memory that is in use.
@@ -180,7 +182,8 @@ impl Inspection<'_> {
         workloads.sort_by_cached_key(Workload::rank);
         let mut hosts = self.hosts(&workloads, &problems, services);
         hosts.sort_by(|left, right| {
-            let urgencies = [right, left].map(|host| (urgency(&host.problems), host.is_ready == Some(false)));
+            let urgencies =
+                [right, left].map(|host| (urgency(&host.problems), host.is_ready == Some(false), host.is_silent));
             urgencies[0]
                 .cmp(&urgencies[1])
                 .then(right.pressure().total_cmp(&left.pressure()))
@@ -346,10 +349,12 @@ impl Inspection<'_> {
     ) -> Vec<Host> {
         let all =
             [&self.conditions, &self.cpu, &self.memory, &self.disk_bytes].into_iter().flat_map(|readings| &readings.0);
-        let ids: BTreeSet<&ObjectId> = all
+        let mut ids: BTreeSet<&ObjectId> = all
             .filter(|(key, timeline)| self.present_value(key, timeline).is_some())
             .map(|(key, _)| &key.object)
             .collect();
+        let silent = self.silent_hosts();
+        ids.extend(&silent);
         let mut hosts = BTreeMap::new();
         for id in ids {
             let key = Key::from(id.clone());
@@ -358,6 +363,7 @@ impl Inspection<'_> {
                 is_ready: self
                     .present_value_of(&self.conditions, &Key::with_detail(id, "Ready"))
                     .map(|value| value >= 1.0),
+                is_silent: silent.contains(id),
                 cpu: self.present_value_of(&self.cpu, &key).map(|share| share.clamp(0.0, 1.0)),
                 memory: self.present_value_of(&self.memory, &key).map(|share| share.clamp(0.0, 1.0)),
                 disks: self.disks(self.disk_bytes.of(id), &self.disk_inodes),
@@ -376,6 +382,22 @@ impl Inspection<'_> {
             }
         }
         hosts.into_values().collect()
+    }
+
+    /// The hosts whose memory and disks have stopped being reported. A rate, as of their CPU, would outlast those by minutes.
+    /// A node that was deleted from its cluster is gone, and not silent.
+    fn silent_hosts(&self) -> BTreeSet<&ObjectId> {
+        let mut silent = BTreeSet::new();
+        let mut reporting = BTreeSet::new();
+        for (key, timeline) in self.memory.0.iter().chain(&self.disk_bytes.0) {
+            if self.present_value(key, timeline).is_some() {
+                reporting.insert(&key.object);
+            } else if timeline.last().last_ms + SILENT_LISTED_MS >= self.time.last_ms {
+                silent.insert(&key.object);
+            }
+        }
+        silent.retain(|host| !reporting.contains(host) && !self.is_removed_node(host));
+        silent
     }
 
     fn disks<'r>(&self, bytes: impl Iterator<Item = (&'r Key, &'r Timeline)>, inodes: &Readings) -> Vec<Disk> {

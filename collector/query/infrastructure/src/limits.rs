@@ -10,6 +10,9 @@ pub(crate) const INSPECTED_MS_MAX: i64 = 6 * HOUR_MS;
 pub(crate) const LEAD_MS: i64 = 15 * MINUTE_MS;
 /// A sample stands for the present for this long, as in PromQL. A longer gap also ends a stretch.
 pub(crate) const LOOKBACK_MS: i64 = 5 * MINUTE_MS;
+/// A host is listed for this long after its metrics have stopped. A page inspects [`LOOKBACK_MS`] more, so it also sees that a
+/// node was deleted shortly before its exporter ended.
+pub(crate) const SILENT_LISTED_MS: i64 = LEAD_MS;
 /// Most pods and nodes that a problem names.
 pub(crate) const NAMED_MAX: usize = 30;
 /// Most restarts of a container that are listed; all are counted.

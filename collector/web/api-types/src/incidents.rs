@@ -37,7 +37,7 @@ pub struct TrackedIncident<R = Value> {
     pub service: String,
     /// Null unless some service runs in several environments.
     pub environment: Option<Box<str>>,
-    /// The headline of its cause, in English.
+    /// The headline of its cause, in English. Once a host or workload has recovered, that of the fault that keeps it open.
     pub title: String,
     /// The `id` of that finding.
     pub finding: String,

@@ -40,6 +40,8 @@ pub struct Host {
     pub cluster: String,
     /// Null for a host that is no node.
     pub is_ready: Option<bool>,
+    /// Its metrics have stopped within the last 15 minutes.
+    pub is_silent: bool,
     /// The share of its CPU time that is in use, from 0 to 1.
     pub cpu_ratio: Option<f64>,
     pub memory_ratio: Option<f64>,
@@ -170,7 +172,7 @@ pub struct ProblemFacts {
     pub cluster: String,
     /// The container, the mount point or the claim; empty for other kinds.
     pub part: String,
-    /// `crash_loop`, `out_of_memory`: why the container ended. `rollout`, `unavailable`: why a pod waits, or `Pending`.
+    /// `crash_loop`, `out_of_memory`: why the container ended. `rollout`, `unavailable`: why a pod waits, or else `Unscheduled` or `Pending`.
     /// `node_pressure`: the condition, such as `DiskPressure`. `disk`, `volume`: `bytes`, `inodes`, or `filling` if it will be
     /// full within four hours. Empty if unknown.
     pub reason: String,

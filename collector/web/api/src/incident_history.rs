@@ -286,7 +286,7 @@ fn render<'a>(
             Finding::Pattern(pattern) => patterns.push(findings::pattern(pattern)),
         }
     }
-    let cause = incident.findings.first();
+    let cause = incident.leading_finding();
     api_types::incidents::TrackedIncident {
         id: incident.id.clone(),
         state: state.to_owned(),

@@ -11,7 +11,7 @@ use api_core::response::BufferedResponse;
 use api_core::state::Routes;
 use api_types::infrastructure::{Infrastructure, InfrastructureDetails, Measurements};
 use basics::{ErrorClass, TenantId, Timestamp};
-use infrastructure::{Host, Inspection, Measurement, Metrics, ObjectKind, Services, Target, Workload};
+use infrastructure::{Details, Host, Inspection, Measurement, Metrics, ObjectKind, Services, Target, Workload};
 use model::{SeriesError, SeriesOfEnvironment, ServiceNames, TimeRange};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -142,6 +142,7 @@ fn details(ctx: &QueryContext<'_>, params: DetailsParams) -> Result<BufferedResp
         );
         return Err(ApiError::new(ErrorClass::NotFound, message));
     }
+    check_unambiguous(target, &details)?;
     let searches = searches::for_target(target, &details);
     let pods = details.pods.iter().take(limit);
     ctx.json(&InfrastructureDetails {
@@ -159,6 +160,17 @@ fn details(ctx: &QueryContext<'_>, params: DetailsParams) -> Result<BufferedResp
         range: to_range(range),
         effort: ctx.effort(0, None, None),
     })
+}
+
+/// Refuses the name of a workload or pod that several namespaces have, since their pods would be mixed.
+fn check_unambiguous(target: Target<'_>, details: &Details) -> Result<(), ApiError> {
+    let (Target::Workload { name, .. } | Target::Pod { name, .. }) = target else { return Ok(()) };
+    let namespaces: BTreeSet<&str> = details.pods.iter().map(|pod| &*pod.id.namespace).collect();
+    if namespaces.len() <= 1 {
+        return Ok(());
+    }
+    let namespaces = Vec::from_iter(namespaces).join(", ");
+    Err(ApiError::parameter("namespace", format!("{name:?} is in several namespaces; name one of {namespaces}")))
 }
 
 impl DetailsParams {

@@ -82,7 +82,7 @@ pub(crate) fn build_alert(incident: &TrackedIncident, labels: LabelSet, context:
     alert.annotations.push(("description".to_owned(), description(incident, locale)));
     alert.annotations.push(("summary".to_owned(), summary(incident, locale.language)));
     // The page of failures or delays has the impact and the traces, and lists the cause.
-    let linked = incident.findings.iter().find(|finding| finding.has_traces()).or(incident.findings.first());
+    let linked = incident.findings.iter().find(|finding| finding.has_traces()).or(incident.leading_finding());
     alert.link = match linked {
         Some(finding) if !base_url.is_empty() => {
             Some(format!("{base_url}{}", finding_path(finding, incident.environment.as_ref())))
@@ -99,7 +99,7 @@ fn headline(finding: &Finding, language: Language) -> String {
     }
 }
 
-/// One line: the environment, the headline of the cause, and how the incident ended.
+/// One line: the environment, the headline of the leading finding, and how the incident ended.
 fn summary(incident: &TrackedIncident, language: Language) -> String {
     let remark = match (incident.is_dismissed, incident.closed) {
         (true, _) => language.choose(" (closed without a recovery)", " (복구 확인 없이 종료됨)"),
@@ -108,7 +108,7 @@ fn summary(incident: &TrackedIncident, language: Language) -> String {
     };
     let named = incident.environment.as_ref().filter(|environment| *environment.0 != *Environment::NONE);
     let location = named.map_or_else(String::new, |environment| format!("[{}] ", environment.0));
-    let cause = incident.findings.first().map(|cause| headline(cause, language)).unwrap_or_default();
+    let cause = incident.leading_finding().map(|cause| headline(cause, language)).unwrap_or_default();
     format!("{location}{cause}{remark}")
 }
 

@@ -184,6 +184,25 @@ mod suite_properties {
     }
 
     #[test]
+    fn an_incident_that_outlasts_its_lost_node_names_what_is_still_wrong() {
+        let cluster = shop(|cluster, second| cluster.node("node-3").is_ready = !(45..300).contains(&second));
+        let labels = [("job", "node-exporter"), ("node", "node-3"), ("instance", "10.0.0.3:9100")];
+        let scene = Scene::new(BEGINS + 11 * 60, |_| Vec::new()).with_cluster(Recorder::all(7)[0], &cluster);
+        let scene = scene.with_series("up", &labels, |second| f64::from(second < BEGINS));
+        let mut watcher = Watcher::default();
+        let mut tracked: Vec<TrackedIncident> = Vec::new();
+        let mut headlines = Vec::new();
+        for second in (BEGINS + 180..BEGINS + 600).step_by(30) {
+            let result = scene.detect_at(second, &tracked, Some(Watch { is_live: true }));
+            tracked = watcher.advance(&tracked, &result, scene.time(second));
+            headlines.extend(tracked.iter().filter_map(TrackedIncident::leading_finding).map(Finding::headline));
+        }
+        headlines.dedup();
+        let want = ["node-3: node not ready, with 2 pods on it", "node-exporter: 10.0.0.3:9100 cannot be scraped"];
+        assert_eq!(headlines, want);
+    }
+
+    #[test]
     fn the_targets_of_a_drained_node_are_not_missed_when_it_is_shut_down() {
         let cluster = shop(|cluster, second| {
             for pod in cluster.pods.iter_mut().filter(|pod| pod.node == "node-3" && pod.owner != "agent") {

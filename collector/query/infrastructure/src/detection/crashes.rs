@@ -113,7 +113,10 @@ fn describe(
     }
 
     let back_offs = reasons.waiting.of_container(key).filter(|(reason, _)| *reason.detail == *BACK_OFF);
-    let is_backing_off = back_offs.flat_map(|(_, waiting)| waiting.times_true()).any(|waiting| waiting.overlaps(time));
+    let back_offs: Vec<Stretch> = back_offs.flat_map(|(_, waiting)| waiting.times_true()).collect();
+    let found_in_loop_ms = start_of_found_loop(counts, &back_offs, time);
+    time.first_ms = found_in_loop_ms.unwrap_or(time.first_ms);
+    let is_backing_off = back_offs.iter().any(|waiting| waiting.overlaps(time));
     let total = whole(counts.value_at(time.last_ms).unwrap_or(0.0));
     let reason = match episode.last() {
         Some(rise) => rise.reason(&reasons.ended, key),
@@ -124,8 +127,8 @@ fn describe(
     let mut restarts: u64 = episode.iter().map(|rise| rise.restarts).sum();
     // A long loop has one restart in five minutes or fewer, and may have begun before the inspected time. An old count with
     // one short back-off is none.
-    let is_long_loop =
-        is_backing_off && total >= LOOP_RESTARTS && (episode.is_empty() || time.length_ms() >= HOLD_MS_MIN);
+    let has_lasted = episode.is_empty() || found_in_loop_ms.is_some() || time.length_ms() >= HOLD_MS_MIN;
+    let is_long_loop = is_backing_off && total >= LOOP_RESTARTS && has_lasted;
     if is_long_loop || episode.is_empty() {
         restarts = total.max(restarts);
     }
@@ -142,6 +145,14 @@ fn describe(
     let is_waiting = time.last_ms + counts.interval_ms > counts.last().last_ms;
     problem.is_ongoing = (is_held || is_waiting) && reader.is_current(&key.object, counts);
     Some(problem)
+}
+
+/// When a container was first seen, if it was already in a loop then, and an episode continues that loop.
+fn start_of_found_loop(counts: &Timeline, back_offs: &[Stretch], episode: Stretch) -> Option<i64> {
+    let first = counts.runs[0];
+    let back_off = back_offs.iter().find(|back_off| back_off.first_ms <= first.first_ms + counts.interval_ms)?;
+    let is_continued = back_off.first_ms < episode.first_ms && episode.first_ms - back_off.last_ms <= EPISODE_GAP_MS;
+    (is_continued && whole(first.value) >= LOOP_RESTARTS).then_some(back_off.first_ms)
 }
 
 fn is_loop(episode: &[Rise]) -> bool {

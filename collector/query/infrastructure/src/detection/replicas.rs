@@ -17,6 +17,8 @@ use std::collections::{BTreeMap, HashSet};
 /// A lack of pods, or a pending pod, is a fault after this long.
 const LASTS_MS: i64 = 5 * MINUTE_MS;
 const PENDING: &str = "Pending";
+/// The reason of a pending pod that has no node.
+const UNSCHEDULED: &str = "Unscheduled";
 
 /// The pods of the workloads that may have a fault.
 struct Pods {
@@ -55,7 +57,7 @@ pub(super) fn find(inspection: &Inspection<'_>, rollouts: &mut [Problem]) -> Res
         }
         let mut problem = Problem::new(ProblemKind::Unavailable, &placement.workload, stretch, timeline.query());
         problem.is_ongoing = inspection.reader.is_ongoing(&key.object, timeline, stretch);
-        problem.facts.reason = pods.waiting_reason(inspection, &key.object, stretch);
+        problem.facts.reason = pods.waiting_reason(inspection, &key.object, &placement, stretch);
         problem.facts.add_pod(&key.object.name, &placement.node);
         set_counts(inspection, &mut problem);
         if placement.is_bound_to_node(&key.object) && inspection.is_on_unready_node(&placement, stretch) {
@@ -183,14 +185,20 @@ impl Pods {
             if is_pending || is_lost || !self.unready_times(pod, end).is_empty() {
                 problem.facts.add_pod(&pod.name, &placement.node);
                 if problem.facts.reason.is_empty() {
-                    problem.facts.reason = self.waiting_reason(inspection, pod, time);
+                    problem.facts.reason = self.waiting_reason(inspection, pod, placement, time);
                 }
             }
         }
     }
 
     /// Why a pod last waited within a time; empty if that is unknown.
-    fn waiting_reason(&self, inspection: &Inspection<'_>, pod: &ObjectId, time: Stretch) -> Name {
+    fn waiting_reason(
+        &self,
+        inspection: &Inspection<'_>,
+        pod: &ObjectId,
+        placement: &Placement,
+        time: Stretch,
+    ) -> Name {
         let end = time.tail(MINUTE_MS);
         let reasons = self.waiting.of(pod).filter_map(|(key, waiting)| {
             let latest = waiting.times_true().into_iter().rfind(|waiting| waiting.overlaps(end))?;
@@ -201,6 +209,7 @@ impl Pods {
         let is_pending = inspection.pending.get(pod).and_then(|pending| pending.value_at(time.last_ms)) == Some(1.0);
         match reasons.max() {
             Some((.., reason)) => reason.clone(),
+            None if is_pending && placement.node.is_empty() => UNSCHEDULED.into(),
             None if is_pending => PENDING.into(),
             None => "".into(),
         }

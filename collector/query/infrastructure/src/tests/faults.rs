@@ -37,6 +37,23 @@ fn a_crash_loop_is_named_at_its_third_restart_and_lasts_while_the_pod_is_in_back
 }
 
 #[test]
+fn a_loop_that_is_older_than_the_metrics_stays_a_fault_through_its_next_restart() {
+    for recorder in Recorder::all(31) {
+        let recording = Recording::new(recorder, BEGINS + 400, &|second| {
+            let mut cluster = Cluster::shop();
+            cluster.is_reported = second >= BEGINS;
+            let pod = cluster.pod("cart");
+            crash(pod, "Error", 600);
+            pod.restarts = if second < BEGINS + 130 { 5 } else { 6 };
+            cluster
+        });
+        let recordings = [recording];
+        check(&recordings, 125, &["shop/cart: crash loop: app in cart-69896f56cb-xxxxb restarted 5 times (Error)"]);
+        check(&recordings, 220, &["shop/cart: crash loop: app in cart-69896f56cb-xxxxb restarted 6 times (Error)"]);
+    }
+}
+
+#[test]
 fn one_kill_at_the_memory_limit_is_a_fault_for_some_minutes_and_one_crash_is_none() {
     let recordings = record(2, 10, |cluster, _| {
         *cluster.pod("cart") = Pod { restarts: 1, ended: "OOMKilled", ..cluster.pod("cart").clone() };
@@ -130,7 +147,7 @@ fn a_workload_that_lacks_pods_is_a_fault_after_five_minutes() {
         *cluster.pod("db") = Pod { node: String::new(), ..cluster.pod("db").clone().pending("") };
     });
     check(&recordings, 290, &[]);
-    check(&recordings, 400, &["shop/db: 0 of 1 pods ready (Pending)", "shop/cart: 2 of 4 pods ready"]);
+    check(&recordings, 400, &["shop/db: 0 of 1 pods ready (Unscheduled)", "shop/cart: 2 of 4 pods ready"]);
 }
 
 #[test]

@@ -44,6 +44,37 @@ fn lines(inventory: &Inventory) -> Vec<String> {
     lines
 }
 
+/// Whether each host of the page is silent, at a second.
+fn silences(recording: &Recording, second: i64) -> Vec<bool> {
+    let source = recording.store.snapshot(TENANT);
+    let watch = unlimited_guard().for_series();
+    let range = TimeRange { start: time(BEGINS + second - 900), end: time(BEGINS + second) };
+    let metrics = Metrics { source: &source, watch: &watch, is_remote: false };
+    let (inspection, _) = Inspection::latest(metrics, range, None).unwrap();
+    let inventory = inspection.inventory(range, &services(&[])).unwrap();
+    inventory.hosts.iter().map(|host| host.is_silent).collect()
+}
+
+#[test]
+fn a_machine_that_stops_reporting_is_listed_first_and_a_deleted_node_is_gone() {
+    for recorder in Recorder::all(32) {
+        let machines = Recording::new(recorder, BEGINS + 600, &|second| {
+            let mut cluster = Cluster { is_reported: false, ..Cluster::shop() };
+            cluster.node("node-3").is_ready = second < BEGINS;
+            cluster
+        });
+        assert_eq!(silences(&machines, 590), [true, false, false], "{recorder:?}");
+    }
+    for recording in record(33, 23, |cluster, _| {
+        cluster.nodes.retain(|node| node.name != "node-3");
+        cluster.pods.retain(|pod| pod.node != "node-3");
+    }) {
+        for minute in [9, 15, 19, 20, 21, 22] {
+            assert_eq!(silences(&recording, minute * 60), [false, false], "{minute} {:?}", recording.recorder);
+        }
+    }
+}
+
 #[test]
 fn hosts_and_workloads_are_listed_worst_first_and_a_sidecar_does_not_hide_a_full_container() {
     let services = services(&[

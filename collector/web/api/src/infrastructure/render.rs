@@ -13,6 +13,7 @@ pub(super) fn host(host: &infrastructure::Host) -> Host {
         name: host.id.name.to_string(),
         cluster: host.id.cluster.to_string(),
         is_ready: host.is_ready,
+        is_silent: host.is_silent,
         cpu_ratio: host.cpu,
         memory_ratio: host.memory,
         disk: host.disks.first().map(disk),

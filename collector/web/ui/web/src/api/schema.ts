@@ -4725,6 +4725,8 @@ export interface components {
             disk: components["schemas"]["Disk"] | null;
             /** @description Null for a host that is no node. */
             is_ready: boolean | null;
+            /** @description Its metrics have stopped within the last 20 minutes. */
+            is_silent: boolean;
             /** Format: double */
             memory_ratio: number | null;
             name: string;

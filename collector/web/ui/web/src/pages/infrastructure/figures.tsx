@@ -77,8 +77,9 @@ export function Worst({ problems }: { problems: Problem[] }) {
   );
 }
 
-export function HostState({ host: { problems, is_ready: isReady } }: { host: Host }) {
+export function HostState({ host: { problems, is_ready: isReady, is_silent: isSilent } }: { host: Host }) {
   if (problems.length > 0) return <Worst problems={problems} />;
+  if (isSilent && isReady !== false) return <b class="odd">{text().silent}</b>;
   if (isReady === null) return null;
   return isReady ? <>{text().states.ready}</> : <b class="odd">{text().states.not_ready}</b>;
 }

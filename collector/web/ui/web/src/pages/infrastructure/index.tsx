@@ -81,7 +81,8 @@ export default function Infrastructure() {
   );
 }
 
-const troubled = (rows: { problems: Problem[] }[]) => rows.filter(({ problems }) => problems.length > 0).length;
+const troubled = (rows: { problems: Problem[]; is_silent?: boolean }[]) =>
+  rows.filter((row) => row.problems.length > 0 || row.is_silent).length;
 
 interface Counted {
   name: string;
