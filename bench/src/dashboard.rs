@@ -3,7 +3,7 @@
 //!
 //! A real browser opens the dashboard with a range that ends now, so all requests of the page count, including those of
 //! the navigation. The twelve queries are those that the page sent, repeated without sharing. The clocks of the ten tabs
-//! are spread over one refresh interval. The collector's background work counts too, so the ratios err on the high side.
+//! are spread over one refresh interval. The collector's background work counts too, which raises the ratios with little data.
 
 use crate::day::{QueryClient, TIMEOUT};
 use crate::first_page::{FleetPageSettings, send_hour};

@@ -11,6 +11,7 @@ const PEERS: &[(&str, &str)] = &[
     ("metrics", "prometheus"),
     ("month", "browser"),
     ("dashboard", "browser"),
+    ("pods", "browser"),
     ("clickhouse", "clickhouse"),
     ("clickhouse", "browser"),
     ("versus", "sdks"),
