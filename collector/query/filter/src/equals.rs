@@ -75,6 +75,10 @@ impl ValueTest for EqualsTest {
     }
 
     fn structured(&self, text_form: &str, guard: &QueryGuard) -> Result<bool, Stop> {
+        // Only a number or an escape can be written in another way, so most lists need not be parsed.
+        if self.number.is_none() && !text_form.contains(&*self.text) && !text_form.contains('\\') {
+            return Ok(false);
+        }
         Ok(*text_form == *self.text || element_passes(self, text_form, guard)?)
     }
 

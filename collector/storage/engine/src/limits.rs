@@ -44,6 +44,10 @@ pub(crate) const WORK_SHARE_OF_BUDGET: u64 = 3;
 /// In a part, a key gets a column when at least one in this many records has it. An empty value costs next to nothing on
 /// disk; what a column costs is its entry in the footer, once for each row group.
 pub const PART_RECORDS_PER_VALUE_MAX: usize = 64;
+/// A rarer key gets a column if its strings have this average length, and come to a byte for each record of the part.
+pub(crate) const LONG_TEXT_BYTES_MIN: usize = 256;
+/// They must also come to this much. Less is unpacked in microseconds, wherever it is.
+pub(crate) const BULKY_ATTRIBUTE_BYTES_MIN: usize = 16 * 1024;
 /// Most columns for the fields of bodies. Further values of a line stay in its skeleton.
 pub(crate) const BODY_COLUMNS_MAX: usize = 128;
 /// Most of these columns that a seal gives to one path each. The others are left for sharing.

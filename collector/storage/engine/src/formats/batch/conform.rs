@@ -6,7 +6,8 @@ use crate::formats::attributes::typed::{Cell, typed_column};
 use crate::formats::attributes::{
     AttributeColumn, AttributeEntries, AttributeEntry, IN_REST, RestColumn, TypedKey, downcast, entry_index,
 };
-use arrow_array::{ArrayRef, BinaryArray};
+use crate::limits::{BULKY_ATTRIBUTE_BYTES_MIN, LONG_TEXT_BYTES_MIN, PART_RECORDS_PER_VALUE_MAX};
+use arrow_array::{Array, ArrayRef, BinaryArray};
 use basics::TextHash;
 use model::ValueKind;
 use std::collections::HashMap;
@@ -205,46 +206,85 @@ impl<'a> RecordAttributes<'a> {
     }
 }
 
-/// The pairs of key and type that most records of some batches have, the most frequent first.
+/// The pairs of key and type that get a column in a part of these batches, the most frequent first.
 ///
-/// A pair that fewer than one in `records_per_value_max` records have gets no column.
+/// A pair that fewer than one in `records_per_value_max` records have gets none, unless its values are long strings.
 pub(crate) fn frequent(batches: &[Arc<Batch>], records_per_value_max: usize) -> Vec<TypedKey> {
-    let mut counts: HashMap<(&str, ValueKind), usize, TextHash> = HashMap::default();
+    let mut usages: HashMap<(&str, ValueKind), Usage, TextHash> = HashMap::default();
     let mut records = 0;
     for batch in batches {
         records += batch.len();
         for (number, typed) in batch.typed_keys().iter().enumerate() {
-            *counts.entry((&typed.key, typed.kind)).or_default() += batch.typed_count(number);
+            let count = batch.typed_count(number);
+            let text_bytes = count * average_text_bytes(batch, number);
+            usages.entry((&typed.key, typed.kind)).or_default().add(Usage { count, text_bytes });
         }
         let rest = batch.rest();
         for entry in 0..rest.len() {
             if super::encode::is_scalar(rest.kind(entry)) {
-                *counts.entry((rest.key(entry), rest.kind(entry))).or_default() += 1;
+                usages.entry((rest.key(entry), rest.kind(entry))).or_default().add(Usage::from_entry(&rest, entry));
             }
         }
     }
-    let pairs = counts.into_iter().map(|((key, kind), count)| (TypedKey { key: key.into(), kind }, count));
+    let pairs = usages.into_iter().map(|((key, kind), usage)| (TypedKey { key: key.into(), kind }, usage));
     most_frequent(pairs, records, records_per_value_max)
 }
 
 /// Like [`frequent`], from counts.
 fn most_frequent(
-    counts: impl Iterator<Item = (TypedKey, usize)>,
+    usages: impl Iterator<Item = (TypedKey, Usage)>,
     records: usize,
     records_per_value_max: usize,
 ) -> Vec<TypedKey> {
     let enough = records.div_ceil(records_per_value_max.max(1)).max(1);
-    let mut frequent: Vec<(TypedKey, usize)> = counts.filter(|(_, count)| *count >= enough).collect();
-    frequent.sort_unstable_by(|(left, left_count), (right, right_count)| {
-        right_count.cmp(left_count).then_with(|| (&left.key, left.kind).cmp(&(&right.key, right.kind)))
+    let mut frequent: Vec<_> = usages.filter(|(_, usage)| usage.count >= enough || usage.is_bulky(records)).collect();
+    frequent.sort_unstable_by(|(left, left_usage), (right, right_usage)| {
+        right_usage.count.cmp(&left_usage.count).then_with(|| (&left.key, left.kind).cmp(&(&right.key, right.kind)))
     });
     frequent.into_iter().map(|(typed, _)| typed).collect()
+}
+
+/// The average length of the strings in a typed column, which it reads; 0 for another type. Equal strings may count once.
+fn average_text_bytes(batch: &Batch, number: usize) -> usize {
+    if batch.typed_keys()[number].kind != ValueKind::Str {
+        return 0;
+    }
+    let AttributeColumn::Str(column) = batch.typed_column(number) else { return 0 };
+    let texts = column.texts();
+    let offsets = texts.offsets();
+    let bytes = entry_index(offsets.last()) - entry_index(offsets.first());
+    bytes.checked_div(texts.len() - texts.null_count()).unwrap_or(0)
+}
+
+/// How much a pair of key and type is used.
+#[derive(Debug, Clone, Copy, Default)]
+struct Usage {
+    count: usize,
+    text_bytes: usize,
+}
+
+impl Usage {
+    fn from_entry(rest: &RestColumn<'_>, entry: usize) -> Usage {
+        Usage { count: 1, text_bytes: rest.text(entry).len() }
+    }
+
+    fn add(&mut self, other: Usage) {
+        self.count += other.count;
+        self.text_bytes += other.text_bytes;
+    }
+
+    /// Whether these are long strings, such as stack traces, that come to a byte for each of `records`.
+    ///
+    /// In the list, a query for any rare attribute would unpack them, and a search in them would unpack all rare attributes.
+    fn is_bulky(self, records: usize) -> bool {
+        self.text_bytes >= records.max(BULKY_ATTRIBUTE_BYTES_MIN) && self.text_bytes >= self.count * LONG_TEXT_BYTES_MIN
+    }
 }
 
 /// Counts pairs of key and type over a sequence of batches, without holding them.
 #[derive(Debug, Default)]
 pub(crate) struct KeyCounts {
-    counts: HashMap<Box<str>, [usize; SCALARS.len()], TextHash>,
+    usages: HashMap<Box<str>, [Usage; SCALARS.len()], TextHash>,
     records: usize,
 }
 
@@ -256,24 +296,23 @@ const KEYS_COUNTED: usize = 65_536;
 const RARE: usize = 512;
 
 impl KeyCounts {
-    /// Counts the keys of some records of a batch. Reads two of its columns.
+    /// Counts the keys of some records of a batch. Reads two of its columns, and those of rare strings.
     pub(crate) fn add_some(&mut self, batch: &Batch, is_counted: &dyn Fn(usize) -> bool) {
         let rest = batch.rest();
+        let mut by_column = [0_usize; 1 << u8::BITS];
         for row in (0..batch.len()).filter(|row| is_counted(*row)) {
             for number in batch.attribute_order(row) {
-                if let Some(typed) = batch.typed_keys().get(usize::from(*number)) {
-                    self.count(&typed.key, typed.kind, 1);
-                }
+                by_column[usize::from(*number)] += 1;
             }
             for entry in rest.entries(row) {
-                self.count(rest.key(entry), rest.kind(entry), 1);
+                self.count(rest.key(entry), rest.kind(entry), Usage::from_entry(&rest, entry));
             }
             self.records += 1;
         }
-        self.forget_rare();
+        self.add_columns(batch, &by_column);
     }
 
-    /// Counts the keys of a batch. Reads two of its columns.
+    /// Counts the keys of a batch. Reads the same columns as [`KeyCounts::add_some`].
     pub(crate) fn add(&mut self, batch: &Batch) {
         let mut by_column = [0_usize; 1 << u8::BITS];
         for row in 0..batch.len() {
@@ -281,40 +320,51 @@ impl KeyCounts {
                 by_column[usize::from(*number)] += 1;
             }
         }
-        for (typed, count) in batch.typed_keys().iter().zip(by_column) {
-            self.count(&typed.key, typed.kind, count);
-        }
         let rest = batch.rest();
         for entry in 0..rest.len() {
-            self.count(rest.key(entry), rest.kind(entry), 1);
+            self.count(rest.key(entry), rest.kind(entry), Usage::from_entry(&rest, entry));
         }
         self.records += batch.len();
+        self.add_columns(batch, &by_column);
+    }
+
+    /// Counts the typed columns of a batch, given the number of values in each.
+    fn add_columns(&mut self, batch: &Batch, counts: &[usize]) {
+        for (number, (typed, count)) in batch.typed_keys().iter().zip(counts.iter().copied()).enumerate() {
+            let Some(usage) = self.count(&typed.key, typed.kind, Usage { count, text_bytes: 0 }) else { continue };
+            // A frequent key gets its column anyway. Unpacking that would undo the saving of a merge that copies it.
+            if count > 0 && usage.count * PART_RECORDS_PER_VALUE_MAX < self.records {
+                let text_bytes = count * average_text_bytes(batch, number);
+                self.count(&typed.key, typed.kind, Usage { count: 0, text_bytes });
+            }
+        }
         self.forget_rare();
     }
 
     fn forget_rare(&mut self) {
-        if self.counts.len() > KEYS_COUNTED {
+        if self.usages.len() > KEYS_COUNTED {
             let least = self.records / RARE;
-            self.counts.retain(|_, counts| counts.iter().any(|count| *count > least));
+            self.usages.retain(|_, usages| usages.iter().any(|usage| usage.count > least));
         }
     }
 
-    fn count(&mut self, key: &str, kind: ValueKind, count: usize) {
-        let Some(index) = SCALARS.iter().position(|scalar| *scalar == kind) else { return };
-        match self.counts.get_mut(key) {
-            Some(counts) => counts[index] += count,
-            None => {
-                let mut counts = [0; SCALARS.len()];
-                counts[index] = count;
-                self.counts.insert(key.into(), counts);
-            }
+    /// Returns the usage so far; `None` for a type that gets no column.
+    fn count(&mut self, key: &str, kind: ValueKind, usage: Usage) -> Option<Usage> {
+        let index = SCALARS.iter().position(|scalar| *scalar == kind)?;
+        if let Some(usages) = self.usages.get_mut(key) {
+            usages[index].add(usage);
+            return Some(usages[index]);
         }
+        let mut usages = [Usage::default(); SCALARS.len()];
+        usages[index] = usage;
+        self.usages.insert(key.into(), usages);
+        Some(usage)
     }
 
     /// Like [`frequent`], over all counted batches.
     pub(crate) fn frequent(self, records_per_value_max: usize) -> Vec<TypedKey> {
-        let pairs = self.counts.into_iter().flat_map(|(key, counts)| {
-            SCALARS.into_iter().zip(counts).map(move |(kind, count)| (TypedKey { key: key.clone(), kind }, count))
+        let pairs = self.usages.into_iter().flat_map(|(key, usages)| {
+            SCALARS.into_iter().zip(usages).map(move |(kind, usage)| (TypedKey { key: key.clone(), kind }, usage))
         });
         most_frequent(pairs, self.records, records_per_value_max)
     }

@@ -161,6 +161,26 @@ fn records_of_one_moment_do_not_pile_up_and_none_is_lost() {
 }
 
 #[test]
+fn a_rare_key_with_long_strings_gets_a_column_and_keeps_it_in_a_merge() {
+    let disk = Arc::new(FaultyDisk::new(1));
+    let keys = |part: &Part| Vec::from_iter(part.read_typed_keys().unwrap().iter().map(|typed| typed.key.to_string()));
+    let mut sets = [rising(0, 200), rising(200, 200)];
+    for set in &mut sets {
+        set[150].attributes =
+            vec![attribute("stack", text(&"at shop.Pay ".repeat(1_000))), attribute("code", text("7"))];
+        set[151].attributes = vec![attribute("stack", text(&"at shop.Cart ".repeat(1_000)))];
+        // One long string alone is not worth a column.
+        set[152].attributes = vec![attribute("note", text(&"x".repeat(300)))];
+    }
+    let parts = [0, 1].map(|number| write_test_part(&disk, number, &layout(), &[Arc::new(batch(&sets[number]))]));
+    let part = merged(&disk, 2, &layout(), &[&parts[0], &parts[1]]);
+    for part in parts.iter().chain([&part]) {
+        assert_eq!(keys(part), ["stack"]);
+    }
+    assert_eq!(lines(read_groups(&part).into_iter().flatten()), lines(sets.into_iter().flatten()));
+}
+
+#[test]
 fn a_key_that_is_frequent_in_all_of_them_together_gets_a_column() {
     let disk = Arc::new(FaultyDisk::new(1));
     let with = |key: &str, first: u64, every: u64| -> Vec<Sample> {
