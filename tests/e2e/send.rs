@@ -2,6 +2,7 @@
 
 mod host;
 
+use crate::calls::ask;
 use crate::endings::{balanced, stopped_cleanly};
 use crate::ways_in::{TRACE, doctor, found, now, start};
 use flate2::Compression;
@@ -92,6 +93,26 @@ fn files_keep_their_times_and_old_lines_are_reported() {
     fs::write(dir.path().join("cut.gz"), &whole[..whole.len() / 2]).unwrap();
     let (code, printed) = Sender::start(&process, dir.path(), "cut.gz").end(dir.path());
     assert!(code == 65 && printed.contains("cannot read") && balanced(&process).stored > 1_000, "{printed}");
+    stopped_cleanly(process);
+}
+
+#[test]
+fn an_interrupted_run_sends_no_part_of_a_line_and_begins_no_further_file() {
+    let dir = tempfile::tempdir().unwrap();
+    let process = start(dir.path(), "");
+    // The lines are long, so that nearly every read ends within one.
+    let line = format!("{} ends here\n", "x".repeat(9_001));
+    fs::write(dir.path().join("first.gz"), gzip(line.repeat(100).as_bytes()).repeat(2_000)).unwrap();
+    fs::write(dir.path().join("second.log"), &line).unwrap();
+    let sender = Sender::start(&process, dir.path(), "first.gz second.log");
+    eventually("the first lines are stored", || {
+        ask(&process, "/api/v1/logs/search?q=ends&limit=1")["records"][0].is_object()
+    });
+    kill_process(Pid::from_child(&sender.0), Signal::TERM).unwrap();
+    let (code, printed) = sender.end(dir.path());
+    assert!(code == 69 && printed.contains("interrupted"), "{printed}");
+    balanced(&process);
+    found(&process, "service=second OR -here", 0);
     stopped_cleanly(process);
 }
 

@@ -286,6 +286,9 @@ fn read_inputs(inputs: Inputs, out: &mut Batcher) -> Result<(), Failure> {
         Inputs::Followed(settings) => watch::run(settings, out),
         Inputs::Whole(sources) => {
             for source in &sources {
+                if out.is_stopped() {
+                    break;
+                }
                 read::read_all(source, out);
             }
             out.hand_over(Vec::new());

@@ -146,6 +146,31 @@ fn a_restart_while_the_live_file_is_absent_finishes_its_rotated_file() {
 }
 
 #[test]
+fn a_problem_that_returns_after_a_recovery_is_reported_again() {
+    let dir = tempfile::tempdir().unwrap();
+    let process = start(dir.path(), "");
+    let path = dir.path().join("app.log");
+    let warnings =
+        || fs::read_to_string(dir.path().join("printed.txt")).unwrap().matches("warning: cannot read").count();
+    let sender = Sender::start(&process, dir.path(), "-f app.log");
+    for round in 1..=2 {
+        // The signature of xz, which is refused by name.
+        replace(&path, b"\xfd7zXZ\0 and so on\n");
+        eventually("the file is refused", || warnings() == round);
+        replace(&path, format!("round {round} is readable\n").as_bytes());
+        found(&process, "readable", round);
+    }
+    sender.stop(dir.path());
+    stopped_cleanly(process);
+}
+
+fn replace(path: &Path, content: &[u8]) {
+    let temporary = path.with_file_name("next");
+    fs::write(&temporary, content).unwrap();
+    fs::rename(temporary, path).unwrap();
+}
+
+#[test]
 fn a_file_that_is_only_named_like_a_rotated_one_is_followed() {
     let dir = tempfile::tempdir().unwrap();
     let process = start(dir.path(), "");

@@ -163,6 +163,10 @@ impl Follower {
                 out.warn(&self.problem);
             }
         });
+        // After a recovery, the same problem is news again.
+        if matches!(polled, Ok(true)) && self.is_at_end() {
+            self.problem.clear();
+        }
         self.has_failed =
             polled.as_ref().is_err_and(|error| !matches!(error.kind(), ErrorKind::NotFound | ErrorKind::Unsupported));
         polled.unwrap_or(false)

@@ -33,6 +33,12 @@ enum Piece {
     Failed(String),
 }
 
+/// Why reading has ended.
+enum Ending {
+    Complete,
+    Interrupted,
+}
+
 /// A file that is being read.
 struct Input {
     name: String,
@@ -74,13 +80,15 @@ fn read_lines(source: &Source, out: &mut Batcher) -> io::Result<()> {
         Box::new(file)
     };
     let pieces = read_pieces(source.clone(), out.progress.wrap_read(raw))?;
-    input.take_all(&pieces, out);
-    input.finish(out);
+    match input.take_all(&pieces, out) {
+        Ending::Complete => input.finish(out),
+        Ending::Interrupted => input.break_off(out),
+    }
     Ok(())
 }
 
 impl Input {
-    fn take_all(&mut self, pieces: &Receiver<Piece>, out: &mut Batcher) {
+    fn take_all(&mut self, pieces: &Receiver<Piece>, out: &mut Batcher) -> Ending {
         let mut stopped_at = None;
         let mut flushed_at = Instant::now();
         // How long we have waited for input since the last line with a time.
@@ -115,7 +123,7 @@ impl Input {
                 Err(RecvTimeoutError::Timeout) if !self.is_pipe => {}
                 // The writer has paused, so the record that was held back for a possible stack trace is complete.
                 Err(RecvTimeoutError::Timeout) => self.lines.flush(&mut out.records),
-                Err(RecvTimeoutError::Disconnected) => break,
+                Err(RecvTimeoutError::Disconnected) => return Ending::Complete,
             }
             flush_quiet(&mut self.lines, &mut flushed_at, out);
             out.counts.add(self.lines.take_counts());
@@ -124,6 +132,14 @@ impl Input {
             }
             stopped_at = stopped_at.or_else(|| out.is_stopped().then(Instant::now));
         }
+        // The unfinished line of a pipe exists nowhere else.
+        if self.is_pipe { Ending::Complete } else { Ending::Interrupted }
+    }
+
+    /// Writes the whole lines that were read. The rest of the last one is still in the file.
+    fn break_off(mut self, out: &mut Batcher) {
+        self.lines.flush(&mut out.records);
+        out.counts.add(self.lines.take_counts());
     }
 
     fn finish(mut self, out: &mut Batcher) {

@@ -2,6 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
+/// The digits of `2026-12-29`.
+const DATE_DIGITS: usize = 8;
+
 /// True when `other` is named like a rotated `live`: `app.log.1`, `app.log-20261229.gz` or `app.2026-12-29.0.log`.
 pub(super) fn is_rotated(live: &Path, other: &Path) -> bool {
     let name = live.file_name().unwrap_or_default().to_string_lossy();
@@ -12,7 +15,8 @@ pub(super) fn is_rotated(live: &Path, other: &Path) -> bool {
     // the live file of another worker.
     live.parent() == other.parent()
         && (other_name.strip_prefix(&*name).is_some_and(|mark| count_suffix_digits(mark) > 0 || mark == ".old")
-            || within.is_some_and(|mark| count_suffix_digits(mark) >= if mark.starts_with('.') { 1 } else { 8 }))
+            || within
+                .is_some_and(|mark| count_suffix_digits(mark) >= if mark.starts_with('.') { 1 } else { DATE_DIGITS }))
 }
 
 /// The paths of which `other` could be a rotated file.
@@ -50,11 +54,19 @@ pub(super) fn rotated_files(live: &Path) -> Vec<PathBuf> {
     let similar =
         entries.filter(|entry| entry.file_name().as_encoded_bytes().starts_with(stem)).map(|entry| entry.path());
     let mut paths: Vec<_> = similar.filter(|path| is_rotated(&live, path) && !is_compressed_copy(path)).collect();
-    // Of two with the same time, `.2` is older than `.1`.
-    paths.sort_by_cached_key(|path| {
-        (path.metadata().and_then(|file| file.modified()).ok(), std::cmp::Reverse(path.clone()))
-    });
     paths
+        .sort_by_cached_key(|path| (path.metadata().and_then(|file| file.modified()).ok(), order_by_name(&live, path)));
+    paths
+}
+
+/// Orders rotated files with equal times, the oldest first. Dates and the numbers after them rise, while `.10` is older than `.9`.
+fn order_by_name(live: &Path, rotated: &Path) -> Vec<i64> {
+    let name = rotated.file_name().unwrap_or_default().to_string_lossy();
+    let stem = live.file_stem().unwrap_or_default().to_string_lossy();
+    let mark = name.strip_prefix(&*stem).unwrap_or(&name);
+    let is_dated = mark.chars().filter(char::is_ascii_digit).count() >= DATE_DIGITS;
+    let numbers = mark.split(|next: char| !next.is_ascii_digit()).filter_map(|digits| digits.parse::<i64>().ok());
+    numbers.map(|number| if is_dated { number } else { -number }).collect()
 }
 
 /// Whether this is a compressed file whose original still exists.

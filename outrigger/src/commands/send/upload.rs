@@ -124,8 +124,11 @@ fn rejection_in_json(response: &[u8], signal: &Signal) -> PartialSuccess {
 /// Names a collector in the saved positions. The usual ports of one host are one collector, so files are not sent again when the
 /// user changes from one port to the other.
 fn collector_name(url: &str) -> String {
-    match url.strip_suffix(":7070") {
-        Some(host) => format!("{}:4318", host.replace("://localhost", "://127.0.0.1")),
+    match url.strip_suffix(":7070").or_else(|| url.strip_suffix(":4318")) {
+        Some(host) => format!("{host}:4318").replace("://localhost:", "://127.0.0.1:"),
         None => url.to_owned(),
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -17,3 +17,19 @@ fn a_rotated_file_has_a_number_or_a_date() {
         assert!(!is(name), "{name}");
     }
 }
+
+#[test]
+fn rotated_files_with_equal_times_are_ordered_by_their_names() {
+    for oldest_first in [
+        ["app.log.10.gz", "app.log.9", "app.log.1"],
+        ["app.log-20261230.gz", "app.log-20261231", "app.log-20270101"],
+        ["app.2026-12-31.9.log", "app.2026-12-31.10.log", "app.2027-01-01.0.log"],
+    ] {
+        let dir = tempfile::tempdir().unwrap();
+        let dir = dir.path().canonicalize().unwrap();
+        for name in oldest_first {
+            std::fs::File::create(dir.join(name)).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
+        }
+        assert_eq!(rotated_files(&dir.join("app.log")), oldest_first.map(|name| dir.join(name)));
+    }
+}
