@@ -150,6 +150,29 @@ pub enum Field {
     BodyPath(BodyPath),
 }
 
+impl Filter {
+    /// Whether each field that the filter reads passes a test. `None` stands for a term that is searched anywhere.
+    pub fn reads_only(&self, test: &dyn Fn(Option<&Field>) -> bool) -> bool {
+        match self {
+            Filter::All => true,
+            Filter::And(parts) | Filter::Or(parts) => parts.iter().all(|part| part.reads_only(test)),
+            Filter::Not(inner) => inner.reads_only(test),
+            Filter::Text { target, .. }
+            | Filter::Exact { target, .. }
+            | Filter::Wildcard { target, .. }
+            | Filter::Regex { target, .. } => match target {
+                TextTarget::Anywhere => test(None),
+                TextTarget::Field(field) | TextTarget::Printed(field) => test(Some(field)),
+            },
+            Filter::Equals { field, .. }
+            | Filter::OneOf { field, .. }
+            | Filter::InIpRange { field, .. }
+            | Filter::Exists(field)
+            | Filter::Compare { field, .. } => test(Some(field)),
+        }
+    }
+}
+
 impl Field {
     /// The name of a column of its values.
     pub fn column_name(&self) -> String {

@@ -478,6 +478,7 @@ impl Evaluator {
             spans,
             tenant: Some(tenant),
             environment: None,
+            ingestion_rules: Some(self.ingest.active_rules()),
             guard: &|| guard(self.search_timeout),
         };
         let timeout = self.promql_timeout;

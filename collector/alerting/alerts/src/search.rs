@@ -6,8 +6,9 @@
 use basics::{MemoryBudget, TenantId, Timestamp, error_chain};
 use executor::{ArrivalCursor, Cell, CutShort, PipelineRequest, PipelineRows, QueryGuard, RangeRequest, RuleRequest};
 use executor::{Sequences, SlidingRequest, Windows};
+use ingest_rules::ActiveRules;
 use logql::RangeResults;
-use model::{Amount, AmountKind, Environment, Signal, Value};
+use model::{Amount, AmountKind, Environment, Filter, Signal, Value};
 use promql::{Engine, Settings, Steps};
 use record_store::{RecordStore, Snapshot};
 use rules::{Arrivals, LogMetric, LogSeries, Records, RuleError, SearchRequest, Table, TableCell};
@@ -25,6 +26,8 @@ pub struct StoredRecords<'a> {
     pub tenant: Option<TenantId>,
     /// Limits a preview to one environment. Live rules see all.
     pub environment: Option<&'a Environment>,
+    /// Tells whether records may be sampled. A preview has none, since it shows no annotations.
+    pub ingestion_rules: Option<&'a ActiveRules>,
     /// Makes the guard of each search.
     pub guard: &'a (dyn Fn() -> QueryGuard + Sync),
 }
@@ -36,7 +39,14 @@ impl StoredRecords<'_> {
         let spans = RecordStore::new(Signal::Spans);
         let clock = Arc::new(service::SystemClock::new());
         let guard = || QueryGuard::new(clock.clone(), Duration::MAX, Arc::default(), MemoryBudget::new(u64::MAX / 2));
-        work(&StoredRecords { logs: &logs, spans: &spans, tenant: None, environment: None, guard: &guard })
+        work(&StoredRecords {
+            logs: &logs,
+            spans: &spans,
+            tenant: None,
+            environment: None,
+            ingestion_rules: None,
+            guard: &guard,
+        })
     }
 
     fn snapshot(&self, signal: Signal) -> Snapshot {
@@ -45,6 +55,12 @@ impl StoredRecords<'_> {
             Signal::Spans => self.spans,
         };
         store.snapshot_for(self.tenant).in_environment(self.environment)
+    }
+
+    fn may_have_sampled(&self, snapshot: &Snapshot, guard: &QueryGuard) -> bool {
+        let Some(tenant) = self.tenant else { return false };
+        let Some(rules) = self.ingestion_rules else { return false };
+        rules.may_have_sampled(tenant, snapshot.signal(), || executor::has_any_sampled(snapshot, guard))
     }
 }
 
@@ -126,6 +142,29 @@ impl Records for StoredRecords<'_> {
                 unreachable!("a range query gives a matrix")
             }
         }
+    }
+
+    fn is_search_sampled(&self, request: &SearchRequest) -> bool {
+        let guard = (self.guard)();
+        let snapshot = self.snapshot(request.signal);
+        self.may_have_sampled(&snapshot, &guard)
+            && executor::is_sampled(&snapshot, &request.filter, request.range, &guard)
+    }
+
+    fn is_log_metric_sampled(&self, metric: &LogMetric, time_ms: i64) -> bool {
+        let guard = (self.guard)();
+        let snapshot = self.snapshot(Signal::Logs);
+        if !self.may_have_sampled(&snapshot, &guard) {
+            return false;
+        }
+        let first_end = Timestamp::from_millis(time_ms);
+        let step = Windows { first_end, step: Duration::from_secs(1), count: 1, length: Duration::ZERO };
+        metric.query.ranges.iter().any(|query| {
+            let range = RangeRequest::new(query, step).windows.range();
+            let keys = executor::label_keys(&snapshot, query.logs.stored_labels(), range, &guard);
+            let filter = keys.map_or(Filter::All, |keys| query.logs.plan(&keys).filter);
+            executor::is_sampled(&snapshot, &filter, range, &guard)
+        })
     }
 }
 

@@ -24,6 +24,9 @@ const ACTIVE_SINCE: &str = "ALERTS_FOR_STATE";
 const APPROXIMATE: &str = "approximate";
 const APPROXIMATE_TEXT: &str =
     "Quantiles and distinct counts are within 1%. Raise collector.query.memory for exact values.";
+/// The annotation of an alert over records of which ingestion rules keep only a share.
+pub const SAMPLED: &str = "sampled";
+const SAMPLED_TEXT: &str = "Ingestion rules keep only a share of some records of this query, so counts may be too low.";
 /// A restored alert that should have fired this long ago starts over: the process was down for at least that long.
 const ABSENCE_MAX_MS: i64 = 3_600_000;
 /// Senders need time to deliver again after a restart. Restored alerts wait this long for their series, or two
@@ -70,6 +73,8 @@ pub(crate) struct RuleState {
     late_error: Option<String>,
     /// Its last result had estimates.
     is_approximate: bool,
+    /// Its last result was from a sample of the records. That takes a further search, so it is only found out for alerts.
+    is_sampled: bool,
 }
 
 /// The part of a rule's state that passes to its successor when files are reloaded.
@@ -389,7 +394,16 @@ impl RuleState {
     pub(crate) fn new(rule: Rule) -> RuleState {
         let error = rule.query.as_ref().err().map(|invalid| invalid.reason.clone());
         let (history, template_error, rests_until, late_error) = Default::default();
-        RuleState { rule, history, error, template_error, rests_until, late_error, is_approximate: false }
+        RuleState {
+            rule,
+            history,
+            error,
+            template_error,
+            rests_until,
+            late_error,
+            is_approximate: false,
+            is_sampled: false,
+        }
     }
 
     /// Takes over the history of its predecessor. Arrivals of log records say nothing about those of spans.
@@ -444,6 +458,8 @@ impl RuleState {
             }
             self.late_error = evaluated.err().map(|reason| format!("late records were not evaluated: {reason}"));
         }
+        let may_alert = table.as_ref().is_ok_and(|table| !table.rows.is_empty()) || !self.history.alerts.is_empty();
+        self.is_sampled = may_alert && self.is_alerting() && records.is_search_sampled(&request);
         let ended = querier.monotonic();
         let took = ended.saturating_sub(begun);
         self.rests_until = if took > SLOW_SEARCH { ended + took * REST_FACTOR } else { Duration::ZERO };
@@ -466,7 +482,13 @@ impl RuleState {
         let points = result.series.into_iter().filter_map(|series| {
             Some(Point { value: *series.samples.values.first()?, labels: series.labels, time_ms, histogram: None })
         });
-        Ok(points.collect())
+        let points: Vec<Point> = points.collect();
+        self.is_sampled = !points.is_empty() && self.is_alerting() && records.is_log_metric_sampled(metric, time_ms);
+        Ok(points)
+    }
+
+    fn is_alerting(&self) -> bool {
+        matches!(self.rule.kind, RuleKind::Alert(_))
     }
 
     fn annotations(&self, rule: &AlertRule, point: &Point, expander: &mut Expander<'_>) -> Vec<(String, String)> {
@@ -476,6 +498,9 @@ impl RuleState {
         }
         if self.is_approximate && annotations.iter().all(|(name, _)| name != APPROXIMATE) {
             annotations.push((APPROXIMATE.to_owned(), APPROXIMATE_TEXT.to_owned()));
+        }
+        if self.is_sampled && annotations.iter().all(|(name, _)| name != SAMPLED) {
+            annotations.push((SAMPLED.to_owned(), SAMPLED_TEXT.to_owned()));
         }
         annotations
     }

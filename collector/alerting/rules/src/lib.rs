@@ -39,7 +39,7 @@ pub use alert::{Alert, AlertState, RESEND_INTERVAL, fingerprint};
 pub use backtest::{Archive, Backtest, PastAlert, RuleOutcome};
 pub use error::RuleError;
 pub use file::{Problem, RuleFile};
-pub use group::{EvaluationResult, Group, GroupView, RuleView};
+pub use group::{EvaluationResult, Group, GroupView, RuleView, SAMPLED};
 pub use limits::{SEARCH_GROUPS_MAX, SEARCH_LABEL_BYTES_MAX, SEARCH_ROWS_MAX};
 pub use log_metric::LogMetric;
 pub use missing::MissingCollectors;

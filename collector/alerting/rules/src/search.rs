@@ -64,6 +64,12 @@ pub trait Records {
     /// # Errors
     /// Why not all lines were counted.
     fn log_metric(&self, metric: &LogMetric, steps: Steps) -> Result<LogSeries, RuleError>;
+
+    /// Whether ingestion rules have kept only a share of the records that a search is about.
+    fn is_search_sampled(&self, request: &SearchRequest) -> bool;
+
+    /// Like [`Records::is_search_sampled`], for a metric query in LogQL at a time in milliseconds.
+    fn is_log_metric_sampled(&self, metric: &LogMetric, time_ms: i64) -> bool;
 }
 
 /// The result of a metric query in LogQL.

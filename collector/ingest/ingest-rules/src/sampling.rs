@@ -8,7 +8,7 @@
 
 use crate::record::EditedRecord;
 use codecs::otlp::edit::{FieldValue, Verdict};
-use model::{Field, Filter, Level, SAMPLE_RATE_KEY, TextTarget, Value, sampling_weight};
+use model::{Level, SAMPLE_RATE_KEY, Value, sampling_weight};
 use std::borrow::Cow;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
@@ -56,38 +56,6 @@ impl Sampler {
             record.changes.trace_state = Some(with_weight(&state, sampling_weight(&state) * self.rate / earlier_rate));
         }
         Verdict::Keep
-    }
-}
-
-/// The filter for sampled records among those that a search is about.
-///
-/// Only its conditions on service and level count: a search for one order finds nothing precisely when its record was not kept.
-pub fn sampled_among(search: &Filter) -> Filter {
-    let conditions = if let Filter::And(conditions) = search { conditions } else { std::slice::from_ref(search) };
-    let broad = conditions
-        .iter()
-        .filter(|condition| reads_only(condition, &|field| matches!(field, Some(Field::Service | Field::Level))));
-    Filter::And(broad.cloned().chain([Filter::Exists(Field::Attribute(SAMPLE_RATE_KEY.into()))]).collect())
-}
-
-/// Whether each field that a filter reads passes a test. `None` stands for a term that is searched anywhere.
-pub(crate) fn reads_only(filter: &Filter, test: &dyn Fn(Option<&Field>) -> bool) -> bool {
-    match filter {
-        Filter::All => true,
-        Filter::And(parts) | Filter::Or(parts) => parts.iter().all(|part| reads_only(part, test)),
-        Filter::Not(inner) => reads_only(inner, test),
-        Filter::Text { target, .. }
-        | Filter::Exact { target, .. }
-        | Filter::Wildcard { target, .. }
-        | Filter::Regex { target, .. } => match target {
-            TextTarget::Anywhere => test(None),
-            TextTarget::Field(field) | TextTarget::Printed(field) => test(Some(field)),
-        },
-        Filter::Equals { field, .. }
-        | Filter::OneOf { field, .. }
-        | Filter::InIpRange { field, .. }
-        | Filter::Exists(field)
-        | Filter::Compare { field, .. } => test(Some(field)),
     }
 }
 

@@ -5,7 +5,6 @@
 
 use crate::limits::PASS_RULES_MAX;
 use crate::rule::{ORIGINAL_KEY, Rule, Source, Step, Syntax, Target};
-use crate::sampling::reads_only;
 use engine::Batch;
 use filter::limits::SLICE_RECORDS;
 use filter::{CompiledFilter, QueryGuard, RowBitmap, Slice, Stop};
@@ -79,7 +78,7 @@ fn each_match(filter: &Filter, batches: &[Batch], guard: &QueryGuard, mut each: 
 
 /// Whether a condition may have another result for a record after a rule has changed it.
 fn may_alter(rule: &Rule, condition: &Filter) -> bool {
-    !reads_only(condition, &|field| !rule.steps.iter().any(|step| may_change(step, field)))
+    !condition.reads_only(&|field| !rule.steps.iter().any(|step| may_change(step, field)))
 }
 
 /// `None` is any text of the record.

@@ -35,6 +35,7 @@ mod quantile_sketch;
 mod result;
 mod rollups;
 mod sample;
+mod sampling_probe;
 mod scan;
 mod search;
 mod sequences;
@@ -62,6 +63,7 @@ pub use pipeline::{
     SlidingRequest, pipeline, rule_pipeline, sliding,
 };
 pub use sample::{SampleRequest, SampleResult, sample};
+pub use sampling_probe::{has_any_sampled, is_sampled};
 pub use search::{SearchRequest, SearchResult, search};
 pub use sequences::Sequences;
 pub use tail::{TailRequest, TailResult, tail};

@@ -101,3 +101,5 @@ pub(crate) const NARROWED_SHARE: usize = 5;
 pub(crate) const VERY_FEW_SHARE: usize = 12;
 /// A sample ends when its records come from this many row groups. Reading a record from another one takes milliseconds.
 pub(crate) const SAMPLED_GROUPS_MAX: usize = 1_000;
+/// How long a query looks for a sampled record, to say that its result is from a sample.
+pub(crate) const SAMPLING_PROBE_MAX: std::time::Duration = std::time::Duration::from_secs(1);

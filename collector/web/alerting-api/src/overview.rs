@@ -351,8 +351,8 @@ fn curves(ctx: &QueryContext<'_>, params: CurveParams) -> Result<BufferedRespons
     let spans = &*ctx.state.spans.store;
     let guard = parking_lot::Mutex::new(ctx.guard.later(Duration::ZERO));
     let guard = || guard.lock().later(Duration::ZERO);
-    let records =
-        StoredRecords { logs, spans, tenant: ctx.tenant, environment: ctx.state.environment.as_ref(), guard: &guard };
+    let environment = ctx.state.environment.as_ref();
+    let records = StoredRecords { logs, spans, tenant: ctx.tenant, environment, ingestion_rules: None, guard: &guard };
     let is_wanted = |set: &LabelSet| {
         labels
             .as_ref()

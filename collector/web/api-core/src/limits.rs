@@ -64,6 +64,3 @@ pub const ADVICE_SERVICES_MAX: usize = 20;
 
 /// Most collectors in the cursor of a live tail; a longer one is refused.
 pub(crate) const CURSOR_COLLECTORS_MAX: usize = 1_024;
-
-/// How long a search looks for a sampled record, to say that its result is from a sample.
-pub const SAMPLING_PROBE_MAX: std::time::Duration = std::time::Duration::from_secs(1);

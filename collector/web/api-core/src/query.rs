@@ -196,7 +196,7 @@ impl<'g> QueryContext<'g> {
     /// Like [`QueryContext::is_sampled`], for the records of any signal.
     pub fn has_sampled(&self, snapshot: &Snapshot, filter: &Filter, range: TimeRange) -> bool {
         sampling::may_have_sampled(&self.state, self.tenant, snapshot, self.guard)
-            && sampling::is_sampled(snapshot, filter, range, self.guard)
+            && executor::is_sampled(snapshot, filter, range, self.guard)
     }
 
     /// Reads the spans of a trace in all environments, with a warning if another collector may have more.

@@ -9,7 +9,7 @@
 use crate::incidents::find_acknowledgement_text;
 use crate::locale::Locale;
 use basics::Timestamp;
-use rules::{Alert, AlertState, strip_markup};
+use rules::{Alert, AlertState, SAMPLED, strip_markup};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -153,7 +153,13 @@ impl ChatFormat {
         let acknowledged = find_acknowledgement_text(alert)
             .map(|text| format!("{}: {text}", locale.language.choose("acknowledged", "확인됨")))
             .unwrap_or_default();
-        let texts = [summary, period_of(alert, locale), acknowledged, labels]
+        let is_sampled = alert.annotations.iter().any(|(name, _)| name == SAMPLED);
+        let sampled = if is_sampled {
+            locale.language.choose("includes sampled records", "샘플링된 레코드 포함")
+        } else {
+            ""
+        };
+        let texts = [summary, sampled.to_owned(), period_of(alert, locale), acknowledged, labels]
             .into_iter()
             .filter(|text| !text.trim().is_empty());
         let texts: Vec<String> = texts.map(|text| self.quoted(text.trim(), TEXT_BYTES_MAX)).collect();

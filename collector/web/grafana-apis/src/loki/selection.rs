@@ -107,7 +107,7 @@ impl<'g> Reader<'g> {
     }
 
     fn note_sampling(&mut self, plan: &Plan, range: TimeRange) {
-        if self.checks_sampling && sampling::is_sampled(&self.snapshot, &plan.filter, range, self.guard) {
+        if self.checks_sampling && executor::is_sampled(&self.snapshot, &plan.filter, range, self.guard) {
             self.checks_sampling = false;
             self.warnings.push(api_types::completeness::SAMPLED.to_owned());
         }

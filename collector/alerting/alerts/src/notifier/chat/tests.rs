@@ -175,3 +175,11 @@ fn a_korean_message_has_korean_words_and_local_times() {
         "🔴 cart is down · 1970-01-01 09:01:00 (Asia/Seoul)부터 · job=cart [열기](https://o.example/ui/incidents)";
     assert_eq!(message["body"], format!("Down: 발생 1건\n{line}"));
 }
+
+#[test]
+fn a_message_says_that_an_alert_counts_sampled_records() {
+    let mut sampled = alert("cart");
+    sampled.annotations.push((rules::SAMPLED.to_owned(), "a share".to_owned()));
+    let body = ready("slack").1.render(&[sampled], URL).unwrap();
+    assert!(body.contains("`cart is down` · `includes sampled records`"), "{body}");
+}
