@@ -126,10 +126,15 @@ fn a_changed_file_takes_effect_and_a_broken_one_does_not() {
 
 #[test]
 fn sampling_keeps_traces_with_their_logs_and_the_figures_of_services_right() {
+    check_sampling("");
+}
+
+/// `store_yaml` is the line of the collector's section that chooses its store.
+pub(crate) fn check_sampling(store_yaml: &str) {
     const REQUESTS: u32 = 3_000;
     let dir = tempfile::tempdir().unwrap();
     let rules = "rules: [{ name: fifth, signal: [logs, traces], query: service=shop, steps: [keep: 20%] }]";
-    let process = start(dir.path(), rules, "");
+    let process = start(dir.path(), rules, store_yaml);
     let mut random = fastrand::Rng::with_seed(76);
     let mut spans = Vec::new();
     let mut lines = Vec::new();
@@ -154,6 +159,8 @@ fn sampling_keeps_traces_with_their_logs_and_the_figures_of_services_right() {
         records.iter().map(|record| record["trace_id"].to_string()).collect()
     };
     let mut process = process;
+    // On ClickHouse, stored records are visible a moment later.
+    eventually("the spans are visible", || crate::endings::all_spans(&mut process).len() as u64 == kept);
     let kept_logs = found(&process, "service=shop", kept.try_into().unwrap());
     assert_eq!(trace_ids(&kept_logs), trace_ids(&crate::endings::all_spans(&mut process)));
 
@@ -175,6 +182,68 @@ fn sampling_keeps_traces_with_their_logs_and_the_figures_of_services_right() {
     assert!(is_sampled("logs/query", "* | stats count()") && !is_sampled("logs/search", "service=bank"));
     assert!(run(&process, dir.path(), "logs service=shop").1.contains("keep only a share"));
     stopped_cleanly(process);
+}
+
+#[test]
+fn an_alert_says_when_it_counts_sampled_records() {
+    const ALERTS: &str = r#"groups:
+  - name: sales
+    interval: 1s
+    rules:
+      - { alert: ShopSearch, search: service=shop }
+      - { alert: BankSearch, search: service=bank }
+      - { alert: ShopLogQL, expr: 'sum(count_over_time({service_name="shop"}[5m])) > 0' }
+      - { alert: BankLogQL, expr: 'sum(count_over_time({service_name="bank"}[5m])) > 0' }
+"#;
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("alerts.yml");
+    fs::write(&path, ALERTS).unwrap();
+    let rules = "rules: [{ name: half, query: service=shop, steps: [keep: 50%] }]";
+    let process = start(dir.path(), rules, &format!("rules: {{ files: [{}] }}", json!(path)));
+    let lines: Vec<String> = (0..100).map(|number| format!("order {number} paid")).collect();
+    send_lines(&process, "shop", &lines);
+    send_lines(&process, "bank", &lines);
+
+    let alerts = eventually("four alerts", || {
+        let response = read(&process, "/api/v1/alerts");
+        response["data"]["alerts"].as_array().filter(|alerts| alerts.len() == 4).cloned()
+    });
+    for alert in alerts {
+        let is_of_shop = alert["labels"]["alertname"].as_str().unwrap().starts_with("Shop");
+        assert_eq!(alert["annotations"]["sampled"].is_string(), is_of_shop, "{alert}");
+    }
+    stopped_cleanly(process);
+}
+
+#[test]
+fn the_level_is_learned_for_each_sender_by_every_way_in_and_again_at_a_replay() {
+    let dir = tempfile::tempdir().unwrap();
+    let process = start(dir.path(), "rules: []", "");
+    let line =
+        |number: usize| format!("31.12.26 10:00:{number:02};till-3;{};order {number}", ["I", "D", "E"][number % 3]);
+    let lines: Vec<String> = (0..30).map(line).collect();
+    send_lines(&process, "otlp", &lines);
+    let values: Vec<Value> = lines.iter().map(|line| json!([now().0.to_string(), line])).collect();
+    let push = json!({ "streams": [{ "stream": { "app": "loki" }, "values": values }] });
+    assert_eq!(post(&process, "/loki/api/v1/push", &push.to_string()).status, 204);
+    let from_filebeat = |line: &String| json!({ "message": line, "agent": { "ephemeral_id": "1" } });
+    let documents = lines.iter().map(|line| format!("{{\"create\":{{}}}}\n{}\n", from_filebeat(line)));
+    assert_eq!(post(&process, "/elasticsearch/bulk/_bulk", &documents.collect::<String>()).status, 200);
+    send_lines(&process, "otlp", &[line(32)]);
+
+    check_levels(&process);
+    process.kill().unwrap();
+    let process = start(dir.path(), "rules: []", "");
+    check_levels(&process);
+    stopped_cleanly(process);
+}
+
+#[track_caller]
+fn check_levels(process: &OutriggerProcess) {
+    for (service, errors) in [("otlp", 11), ("loki", 10), ("bulk", 10)] {
+        found(process, &format!("service={service} level=error"), errors);
+        found(process, &format!("service={service} level=debug"), 10);
+    }
 }
 
 #[test]

@@ -16,6 +16,7 @@ mod log_lines;
 mod memory;
 mod metrics;
 mod model_calls;
+pub(crate) mod sender_layouts;
 mod senders;
 mod spans;
 pub(crate) mod translated;

@@ -1,7 +1,7 @@
 //! The demo's telemetry gives the same responses from three shards as from the embedded store.
 
 use super::operation::with_keys;
-use super::{build_plan, json, three_shards};
+use super::{Fleet, build_plan, json, three_shards};
 use crate::calls::{gauge, now_ns, resource, send_json, value};
 use crate::demo::run;
 use crate::endings::{start_ready, stopped_cleanly};
@@ -288,4 +288,11 @@ fn counts_that_would_not_fit_into_memory_together_are_read_in_portions() {
         });
         assert_eq!(difference(&expected, &other, &target), None);
     }
+}
+
+#[test]
+fn sampling_keeps_traces_with_their_logs_and_the_figures_of_services_right() {
+    let fleet = Fleet::for_one_server();
+    let address = fleet.clickhouse.nodes[0].http;
+    crate::ingestion_rules::check_sampling(&format!("clickhouse: {{ url: \"http://{address}\" }}"));
 }

@@ -6,15 +6,17 @@
 //! - what was learned from the first [`LAYOUT_LINES`] is kept. Later lines can only add a format;
 //! - a time that is clear by itself ([`header_time`]) is read under any layout, since programs share files.
 //!
-//! Start at [`Layout::observe`] and [`Layout::time`].
+//! Start at [`Layout::observe`] and [`Layout::time`]. [`SenderLayouts`] keeps a layout for each sender of a collector.
 
 mod calendar;
 mod formats;
 mod level_field;
+mod senders;
 
 use crate::header_time;
 use crate::limits::{
-    LAYOUT_FORMATS_MAX, LAYOUT_LINES, LINE_AGE_MAX, LINE_HEADER_BYTES_MAX, UNTIMED_LINES_PER_TIME_MAX,
+    LAYOUT_FORMATS_MAX, LAYOUT_LINES, LINE_AGE_MAX, LINE_HEADER_BYTES_MAX, SENDER_CANDIDATES_MAX, SENDER_LINES,
+    TIME_FIELD_BYTES, UNTIMED_LINES_PER_TIME_MAX,
 };
 use crate::plain::{self, has_colours, push_without_colours};
 use crate::time_format::{ShownTime, TimeFormat};
@@ -24,6 +26,8 @@ pub use calendar::{DefaultZone, date_in_name};
 use formats::TimeField;
 use level_field::{LevelField, Surroundings};
 use model::Zone;
+pub(crate) use senders::{LineOrigin, UnreadLines};
+pub use senders::{SenderLayouts, TenantLayouts};
 use std::borrow::Cow;
 
 /// What is known about the plain lines of one writer.
@@ -44,6 +48,16 @@ pub struct Layout {
     has_levels: bool,
     is_mostly_untimed: bool,
     calendar: Calendar,
+    source: Source,
+}
+
+/// Where the lines of a layout come from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Source {
+    /// A file, all of whose lines are seen.
+    File,
+    /// An agent. Only the lines without a usual level are seen, which may be the rows of a table within a message.
+    Sender,
 }
 
 impl Layout {
@@ -60,12 +74,18 @@ impl Layout {
             has_levels: false,
             is_mostly_untimed: false,
             calendar: Calendar::new(zone),
+            source: Source::File,
         }
+    }
+
+    /// The zone does not matter here, since the time of a line only marks where its fields begin.
+    fn for_sender() -> Layout {
+        Layout { source: Source::Sender, ..Layout::new(DefaultZone::Given(Zone::Utc), None) }
     }
 
     /// Learns from a line, unless enough were seen. `written` is when the file was last written.
     pub fn observe(&mut self, line: &str, written: Timestamp) {
-        if self.observed_lines >= LAYOUT_LINES || is_indented(line) {
+        if self.has_enough_lines() || is_indented(line) {
             return;
         }
         let header = header(line);
@@ -73,6 +93,9 @@ impl Layout {
             if !self.candidates.contains(&candidate) {
                 self.candidates.push(candidate);
             }
+        }
+        if self.source == Source::Sender {
+            self.candidates.truncate(SENDER_CANDIDATES_MAX);
         }
         self.sample.push(header.into_owned());
         self.observed_lines += 1;
@@ -143,6 +166,19 @@ impl Layout {
         self.times.iter().map(|field| field.format.to_string()).collect()
     }
 
+    fn has_enough_lines(&self) -> bool {
+        match self.source {
+            Source::File => self.observed_lines >= LAYOUT_LINES,
+            Source::Sender => self.observed_lines >= SENDER_LINES,
+        }
+    }
+
+    /// An upper estimate of its allocations.
+    fn memory_bytes(&self) -> usize {
+        let sample_bytes = self.sample.capacity() * (size_of::<String>() + LINE_HEADER_BYTES_MAX);
+        sample_bytes + (self.candidates.len() + self.times.len()) * TIME_FIELD_BYTES
+    }
+
     fn shown_time(&mut self, line: &str, written: Timestamp) -> Option<ShownTime> {
         if is_indented(line) {
             return None;
@@ -187,7 +223,7 @@ impl Layout {
 
     /// Derives the layout again once the sample has grown by a quarter, so that lines that come one by one cost little.
     fn fit_if_due(&mut self, written: Timestamp) {
-        let is_complete = self.observed_lines >= LAYOUT_LINES;
+        let is_complete = self.has_enough_lines();
         let has_grown = self.observed_lines > self.fitted_lines + self.fitted_lines / 4;
         if self.sample.is_empty() || !(is_complete || has_grown) {
             return;
@@ -197,11 +233,14 @@ impl Layout {
             self.times = formats::choose(&self.candidates, &self.sample, written);
         }
         let timed = self.sample.iter().filter(|header| self.find_time(header, written).is_some()).count();
-        self.is_mostly_untimed = self.sample.len() > timed * UNTIMED_LINES_PER_TIME_MAX;
+        self.is_mostly_untimed = self.source == Source::File && self.sample.len() > timed * UNTIMED_LINES_PER_TIME_MAX;
         let headers = self.sample.iter().map(String::as_str);
         let records: Vec<_> =
             headers.filter_map(|header| Some((header, self.surroundings(header, written)?))).collect();
-        self.level = LevelField::learn(&records);
+        self.level = match self.source {
+            Source::File => LevelField::learn(&records),
+            Source::Sender => LevelField::learn_strictly(&records),
+        };
         let with_level = records.iter().filter(|(header, _)| plain::has_level(header)).count();
         self.has_levels = self.level.is_some() || 2 * with_level >= records.len().max(1);
         if is_complete {

@@ -3,7 +3,7 @@
 //! Attributes come first, then the line, then the wrapper around it. A value that cannot be read does not hide another.
 
 use crate::clues::{self, Clues};
-use crate::limits::{EXCEPTION_TEXT_BYTES_MAX, LINE_FIELDS_MAX, LINE_NAME_BYTES_MAX};
+use crate::limits::{EXCEPTION_TEXT_BYTES_MAX, LINE_FIELDS_MAX, LINE_HEADER_BYTES_MAX, LINE_NAME_BYTES_MAX};
 use crate::names::{self, Meaning, Name, Text};
 use crate::time::{self, Window};
 use crate::{crash, exception, ids, level, plain};
@@ -170,6 +170,8 @@ pub(crate) struct Reader {
     /// The record has one of OpenTelemetry's attributes for an exception.
     pub(crate) has_sent_exception: bool,
     is_line: bool,
+    /// The start of the record's plain line, if that has no level.
+    unread_header: String,
     window: Window,
     severity: Best<u8>,
     severity_text: String,
@@ -192,6 +194,7 @@ impl Reader {
         self.trace_id = Best::unless_sent(sent.has_trace_id);
         self.span_id = Best::unless_sent(sent.has_span_id);
         self.texts.clear();
+        self.unread_header.clear();
         self.is_line = sent.is_line;
         self.window = window;
         (self.is_access_log, self.has_failure_flags, self.is_serilog, self.has_sent_exception) = Default::default();
@@ -206,6 +209,11 @@ impl Reader {
         let implied = status.map(|status| level::from_status(status, self.has_failure_flags));
         let implied = if self.is_serilog && self.severity.rank > 0 { Some(Level::Info) } else { implied };
         implied.map(|level| (level.lowest().0, ""))
+    }
+
+    /// The start of the plain line of a record that has no severity. The line may be within the JSON of an agent.
+    pub(crate) fn unread_header(&self) -> Option<&str> {
+        (!self.unread_header.is_empty() && self.severity().is_none()).then_some(&self.unread_header)
     }
 
     /// Reads a record's attributes. `names` has the meaning of each key of `rows`.
@@ -298,6 +306,11 @@ impl Reader {
         }
         if needs_ids {
             ids::read(line, &mut show);
+        }
+        if needs_level && self.severity.value.is_none() {
+            let (start, _) = line.split_at(line.floor_char_boundary(LINE_HEADER_BYTES_MAX));
+            self.unread_header.clear();
+            self.unread_header.push_str(start.lines().next().unwrap_or_default());
         }
     }
 

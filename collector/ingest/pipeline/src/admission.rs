@@ -31,6 +31,7 @@ use codecs::remote_write::v2;
 use codecs::{joined, kubernetes_events};
 use live_series::LiveSeries;
 use log_parser::Bounds;
+use log_parser::layout::SenderLayouts;
 use masking::{MaskOutcome, ValidatedRequest};
 use message::{json_remarks, message_for_sender};
 use metric_store::MetricStore;
@@ -60,6 +61,7 @@ pub struct Ingest {
     retention: RetentionRules,
     pace: Option<Pace>,
     series_capacity: Option<Arc<SeriesCapacity>>,
+    layouts: SenderLayouts,
     /// A store writer takes from the queue, so a small request can be answered once its records are searchable.
     is_fed: bool,
 }
@@ -86,6 +88,7 @@ impl Ingest {
             settings,
             pace: None,
             series_capacity: None,
+            layouts: SenderLayouts::default(),
             is_fed: false,
         }
     }
@@ -103,6 +106,7 @@ impl Ingest {
             retention,
             pace: None,
             series_capacity: None,
+            layouts: SenderLayouts::default(),
             is_fed: false,
         }
     }
@@ -616,10 +620,11 @@ impl Ingest {
         }
     }
 
-    /// Adds to decoded log records what their lines say. Ingestion rules see them with the same additions.
+    /// Adds to decoded log records what their lines say. Ingestion rules see the same additions, except for learned levels.
     pub(crate) fn complete(&self, batch: &mut DecodedRecords, tenant: TenantId, received: Timestamp, head_bytes: u64) {
         if self.signal == Telemetry::Logs {
-            log_parser::fill(batch, &Bounds { received, oldest: self.limits(tenant, received).oldest, head_bytes });
+            let bounds = Bounds { received, oldest: self.limits(tenant, received).oldest, head_bytes };
+            log_parser::fill_with_layouts(batch, &bounds, Some(self.layouts.for_tenant(tenant)));
         }
     }
 

@@ -5,6 +5,10 @@ use crate::{level, plain};
 /// The fields on each side of the time that may hold the level.
 const FIELDS_MAX: usize = 8;
 const SEPARATORS: [char; 10] = [' ', '\t', '|', ',', ';', ':', '^', ']', '>', '"'];
+/// Levels of some programs that more often begin a message or report an outcome.
+const COMMON_WORDS: [&str; 7] = ["log", "로그", "note", "system", "success", "fail", "config"];
+/// The lines with a time that must agree, where the other lines say nothing.
+const RECORDS_MIN: usize = 5;
 
 /// The text on both sides of a line's time.
 #[derive(Debug, Clone, Copy)]
@@ -26,11 +30,20 @@ impl LevelField {
     /// Learns from the headers of lines that begin a record.
     pub(super) fn learn(records: &[(&str, Surroundings<'_>)]) -> Option<LevelField> {
         let is_usual = records.iter().all(|(header, _)| plain::has_level(header));
+        let found = LevelField::all().find(|position| position.holds_levels(records))?;
+        Some(LevelField { is_usual, ..found })
+    }
+
+    /// Like [`LevelField::learn`], for a few lines that may be no records at all.
+    pub(super) fn learn_strictly(records: &[(&str, Surroundings<'_>)]) -> Option<LevelField> {
+        LevelField::all().find(|position| position.holds_levels(records) && position.holds_nothing_else(records))
+    }
+
+    fn all() -> impl Iterator<Item = LevelField> {
         let sides = [true, false].into_iter();
-        let mut positions = sides.flat_map(|is_before_time| {
-            (0..FIELDS_MAX).map(move |index| LevelField { is_before_time, index, is_usual })
-        });
-        positions.find(|position| position.holds_levels(records))
+        sides.flat_map(|is_before_time| {
+            (0..FIELDS_MAX).map(move |index| LevelField { is_before_time, index, is_usual: false })
+        })
     }
 
     /// The severity number in this field of a line.
@@ -50,6 +63,17 @@ impl LevelField {
         // Different names that are whole words are no chance, so the other lines may have names that are unknown here.
         let tenths_min = if is_varied && names.iter().all(|name| name.len() > 2) { 5 } else { 9 };
         is_enough && 10 * names.len() >= tenths_min * records.len()
+    }
+
+    /// Whether nearly all lines have a name here that is unlikely to be a word of a message, a flag or the letter of a drive.
+    fn holds_nothing_else(self, records: &[(&str, Surroundings<'_>)]) -> bool {
+        let texts = records.iter().filter_map(|(_, line)| self.text(*line));
+        let is_common_word = |text: &str| COMMON_WORDS.iter().any(|word| word.eq_ignore_ascii_case(text));
+        let names: Vec<&str> =
+            texts.filter(|text| level::from_field(text).is_some() && !is_common_word(text)).collect();
+        let has_word = names.iter().any(|name| name.len() > 1);
+        let has_letters_of_levels = names.contains(&"I") || names.contains(&"W") && names.contains(&"E");
+        (has_word || has_letters_of_levels) && names.len() >= RECORDS_MIN && 10 * names.len() >= 9 * records.len()
     }
 
     fn text(self, line: Surroundings<'_>) -> Option<&str> {

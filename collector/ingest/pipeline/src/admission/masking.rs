@@ -4,7 +4,8 @@
 //! - for a tenant with masking, nothing of the request as it came is written, not even its hash;
 //! - rejected and dropped records are left out of the masked request, and the entry only counts them;
 //! - a request that cannot be masked is refused;
-//! - an ingestion rule sees a record as a search does, except that its secrets are not masked yet.
+//! - an ingestion rule sees a record as a search does, except that its secrets are not masked yet, and that a level which
+//!   only its sender's earlier lines show is not known yet.
 //!
 //! Start at [`TenantRules::apply`].
 

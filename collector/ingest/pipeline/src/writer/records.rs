@@ -1,7 +1,8 @@
 //! Reads the acknowledged records of one signal from the write-ahead log, for a store outside this process.
 //!
 //! Always true:
-//! - it yields the records and sequences that the embedded store would hold;
+//! - it yields the records and sequences that the embedded store would hold. Only a level that is learned from earlier
+//!   lines can differ between two readings;
 //! - unlike a forwarding destination, it keeps all the log that it has not released, so a full log refuses senders.
 //!
 //! Start at [`RecordReader::read`].
