@@ -24,6 +24,7 @@ use basics::Timestamp;
 use calendar::Calendar;
 pub use calendar::{DefaultZone, date_in_name};
 use formats::TimeField;
+pub use level_field::may_state_problem;
 use level_field::{LevelField, Surroundings};
 use model::Zone;
 pub(crate) use senders::{LineOrigin, UnreadLines};

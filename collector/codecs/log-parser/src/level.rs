@@ -5,8 +5,8 @@ use crate::severity;
 use model::Level;
 
 /// Names that only some loggers have: zap, winston, structlog, loguru, log15, PostgreSQL, MariaDB, NestJS, and the consoles of
-/// zerolog, Serilog and .NET.
-const OTHER_NAMES: [(&str, Level); 24] = [
+/// logrus, zerolog, Serilog and .NET.
+const OTHER_NAMES: [(&str, Level); 27] = [
     ("dpanic", Level::Error),
     ("exception", Level::Error),
     ("fail", Level::Error),
@@ -14,6 +14,7 @@ const OTHER_NAMES: [(&str, Level); 24] = [
     ("erro", Level::Error),
     ("ftl", Level::Fatal),
     ("fata", Level::Fatal),
+    ("pani", Level::Fatal),
     ("pnc", Level::Fatal),
     ("wrn", Level::Warn),
     ("inf", Level::Info),
@@ -24,10 +25,12 @@ const OTHER_NAMES: [(&str, Level); 24] = [
     ("note", Level::Info),
     ("debug1", Level::Debug),
     ("debug5", Level::Debug),
+    ("debu", Level::Debug),
     ("dbg", Level::Debug),
     ("dbug", Level::Debug),
     ("silly", Level::Trace),
     ("finer", Level::Trace),
+    ("trac", Level::Trace),
     ("trc", Level::Trace),
     ("trce", Level::Trace),
     ("vrb", Level::Trace),

@@ -116,7 +116,9 @@ fn words_of_a_few_messages_are_no_levels_however_often_they_are_seen() {
 
 #[test]
 fn flags_drives_prose_and_tables_are_no_levels() {
-    let cases: [&[&str]; 7] = [
+    let cases: [&[&str]; 9] = [
+        &["07:59:00|gate|E|car NUMBER", "07:59:00|gate|W|car NUMBER"],
+        &["07:59:00 Alert sent to NUMBER", "07:59:00 Notice mailed to NUMBER", "07:59:00 Critical section NUMBER"],
         &["07:59:00 volume D: NUMBER% used", "07:59:00 volume E: NUMBER% used", "07:59:00 volume F: NUMBER% used"],
         &["07:59:00|kim|T|login NUMBER", "07:59:00|lee|F|login NUMBER"],
         &["07:59:00 Log rotated NUMBER", "07:59:00 System check NUMBER passed", "07:59:00 Error count is NUMBER"],
@@ -134,6 +136,24 @@ fn flags_drives_prose_and_tables_are_no_levels() {
             assert_eq!(levels.find(Option::is_some), None, "{formats:?}");
         }
     }
+}
+
+#[test]
+fn a_sentence_in_the_place_of_the_level_has_none_unless_the_levels_look_the_same() {
+    let collector = Collector::new();
+    assert_eq!(errors(&collector.levels("letters", &lines("07:59:00 LEVEL order NUMBER", 2 * SENDER_LINES))), 32);
+    assert_eq!(collector.level("letters", "07:59:30 Fatal errors: none"), None);
+    collector.levels("words", &lines("07:59:00 Info  order NUMBER", 2 * SENDER_LINES));
+    assert_eq!(collector.level("words", "07:59:30 Error no answer"), Some(Level::Error));
+}
+
+#[test]
+fn a_level_that_is_spelled_out_is_preferred_to_a_letter_before_it() {
+    let mut lines = lines("07:59:00;LEVEL;DEBU;order NUMBER", 20);
+    lines.push("07:59:30;I;ERRO;no answer".to_owned());
+    let levels = Collector::new().levels("shop", &lines);
+    assert_eq!(levels[..20], [Some(Level::Debug); 20]);
+    assert_eq!(levels[20], Some(Level::Error));
 }
 
 #[test]

@@ -30,6 +30,17 @@ impl<'r, 'a> EditedRecord<'r, 'a> {
         self.changes.severity.or_else(|| self.severity_of_new_attribute()).unwrap_or(self.columns.severity()[self.row])
     }
 
+    /// Whether the record is a warning or worse, or may become one when the collector has learned where its sender has the level.
+    pub(crate) fn may_be_problem(&self) -> bool {
+        let severity = self.severity();
+        if severity > 0 || self.columns.spans().is_some() {
+            return severity >= model::Level::Warn.lowest().0;
+        }
+        let line = self.changes.body.as_deref().unwrap_or_else(|| self.columns.line(self.row));
+        let message = model::message_in_body(ValueKind::Str, line);
+        log_parser::layout::may_state_problem(message.as_deref().unwrap_or(line))
+    }
+
     pub(crate) fn trace_id(&self) -> Option<[u8; 16]> {
         let known = self.changes.trace_id.or_else(|| self.columns.trace_id(self.row).map(|id| *id.bytes()));
         known.or_else(|| self.trace_id_of_new_attribute())

@@ -8,7 +8,7 @@
 
 use crate::record::EditedRecord;
 use codecs::otlp::edit::{FieldValue, Verdict};
-use model::{Level, SAMPLE_RATE_KEY, Value, sampling_weight};
+use model::{SAMPLE_RATE_KEY, Value, sampling_weight};
 use std::borrow::Cow;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
@@ -25,7 +25,7 @@ pub(crate) struct Sampler {
 
 impl Sampler {
     pub(crate) fn sample(&self, record: &mut EditedRecord<'_, '_>) -> Verdict {
-        if self.keeps_problems && record.severity() >= Level::Warn.lowest().0 {
+        if self.keeps_problems && record.may_be_problem() {
             return Verdict::Keep;
         }
         // Of several rules the smallest share counts, also if another collector has applied one of them.

@@ -276,6 +276,11 @@ fn make_number<'a>(key: &'a str, record: &mut EditedRecord<'_, 'a>) -> StepResul
 fn parse_number(text: &str) -> Option<Value> {
     // In `1,5` the comma is a decimal mark, and removing it would give another number.
     let (whole, _) = text.split_once('.').unwrap_or((text, ""));
+    let first_group = whole.split_once(',').map(|(first, _)| first.trim_start_matches(['-', '+']));
+    // Nor do `0,125` and `1234,567` have separators of thousands.
+    if first_group.is_some_and(|digits| digits.starts_with('0') || !(1..=3).contains(&digits.len())) {
+        return None;
+    }
     if whole.split(',').skip(1).any(|group| group.len() != 3) || text[whole.len()..].contains(',') {
         return None;
     }

@@ -7,6 +7,21 @@ const FIELDS_MAX: usize = 8;
 const SEPARATORS: [char; 10] = [' ', '\t', '|', ',', ';', ':', '^', ']', '>', '"'];
 /// Levels of some programs that more often begin a message or report an outcome.
 const COMMON_WORDS: [&str; 7] = ["log", "로그", "note", "system", "success", "fail", "config"];
+/// Levels that also begin sentences, as in `Alert sent` or `Error count is 0`.
+const SENTENCE_WORDS: [&str; 12] = [
+    "alert",
+    "critical",
+    "emergency",
+    "error",
+    "exception",
+    "fatal",
+    "fine",
+    "notice",
+    "panic",
+    "severe",
+    "trace",
+    "warning",
+];
 /// The lines with a time that must agree, where the other lines say nothing.
 const RECORDS_MIN: usize = 5;
 
@@ -24,68 +39,132 @@ pub(super) struct LevelField {
     index: usize,
     /// Each line alone shows the same level, so the field need not be read.
     pub(super) is_usual: bool,
+    /// The writer spells its levels like words of a sentence, as in `10:00:00 Info started`.
+    has_lower_case: bool,
+}
+
+/// A field of a header that has the name of a level.
+#[derive(Debug, Clone, Copy)]
+struct LevelName<'t> {
+    text: &'t str,
+    severity: u8,
+    /// Neither upper case nor punctuation sets it apart from the word after it.
+    is_bare: bool,
+}
+
+impl LevelName<'_> {
+    fn is_word(self) -> bool {
+        self.text.len() > 1
+    }
+
+    fn is_among(self, words: &[&str]) -> bool {
+        words.iter().any(|word| word.eq_ignore_ascii_case(self.text))
+    }
+
+    fn may_begin_sentence(self) -> bool {
+        self.is_bare && (self.is_among(&SENTENCE_WORDS) || self.is_among(&COMMON_WORDS))
+    }
 }
 
 impl LevelField {
     /// Learns from the headers of lines that begin a record.
     pub(super) fn learn(records: &[(&str, Surroundings<'_>)]) -> Option<LevelField> {
         let is_usual = records.iter().all(|(header, _)| plain::has_level(header));
-        let found = LevelField::all().find(|position| position.holds_levels(records))?;
+        let found = LevelField::find(records, |names| are_levels(names, records.len()))?;
         Some(LevelField { is_usual, ..found })
     }
 
     /// Like [`LevelField::learn`], for a few lines that may be no records at all.
     pub(super) fn learn_strictly(records: &[(&str, Surroundings<'_>)]) -> Option<LevelField> {
-        LevelField::all().find(|position| position.holds_levels(records) && position.holds_nothing_else(records))
+        LevelField::find(records, |names| are_levels(names, records.len()) && are_nothing_else(names, records.len()))
+    }
+
+    /// The first position whose names are accepted. One with whole words is preferred, since letters may also be flags.
+    fn find(records: &[(&str, Surroundings<'_>)], accepts: impl Fn(&[LevelName<'_>]) -> bool) -> Option<LevelField> {
+        let mut with_letters = None;
+        for position in LevelField::all() {
+            let names: Vec<_> = records.iter().filter_map(|(_, line)| position.name(*line)).collect();
+            if !accepts(&names) {
+                continue;
+            }
+            let has_lower_case = names.iter().any(|name| has_lower_case(name.text) && !name.may_begin_sentence());
+            let found = LevelField { has_lower_case, ..position };
+            if names.iter().any(|name| name.is_word() && !name.is_bare) || with_letters.is_none() && has_lower_case {
+                return Some(found);
+            }
+            with_letters.get_or_insert(found);
+        }
+        with_letters
     }
 
     fn all() -> impl Iterator<Item = LevelField> {
         let sides = [true, false].into_iter();
         sides.flat_map(|is_before_time| {
-            (0..FIELDS_MAX).map(move |index| LevelField { is_before_time, index, is_usual: false })
+            (0..FIELDS_MAX).map(move |index| LevelField {
+                is_before_time,
+                index,
+                is_usual: false,
+                has_lower_case: false,
+            })
         })
     }
 
     /// The severity number in this field of a line.
     pub(super) fn read(self, line: Surroundings<'_>) -> Option<u8> {
-        level::from_field(self.text(line)?)
+        let name = self.name(line)?;
+        (self.has_lower_case || !name.may_begin_sentence()).then_some(name.severity)
     }
 
-    fn holds_levels(self, records: &[(&str, Surroundings<'_>)]) -> bool {
-        let texts = records.iter().filter_map(|(_, line)| self.text(*line));
-        let names: Vec<&str> = texts.filter(|text| level::from_field(text).is_some()).collect();
-        let Some(first) = names.first() else { return false };
-        // A message may be repeated, and `Error` or `I` may be one of its words. So one name alone must look like a level.
-        let is_varied = names.iter().any(|name| name != first);
-        let is_distinct = first.len() > 2 && first.bytes().all(|byte| byte.is_ascii_uppercase());
-        let is_calm = level::from_field(first) < Some(model::Level::Warn.lowest().0);
-        let is_enough = self.is_usual || names.len() >= 2 && (is_varied || is_distinct || is_calm);
-        // Different names that are whole words are no chance, so the other lines may have names that are unknown here.
-        let tenths_min = if is_varied && names.iter().all(|name| name.len() > 2) { 5 } else { 9 };
-        is_enough && 10 * names.len() >= tenths_min * records.len()
-    }
-
-    /// Whether nearly all lines have a name here that is unlikely to be a word of a message, a flag or the letter of a drive.
-    fn holds_nothing_else(self, records: &[(&str, Surroundings<'_>)]) -> bool {
-        let texts = records.iter().filter_map(|(_, line)| self.text(*line));
-        let is_common_word = |text: &str| COMMON_WORDS.iter().any(|word| word.eq_ignore_ascii_case(text));
-        let names: Vec<&str> =
-            texts.filter(|text| level::from_field(text).is_some() && !is_common_word(text)).collect();
-        let has_word = names.iter().any(|name| name.len() > 1);
-        let has_letters_of_levels = names.contains(&"I") || names.contains(&"W") && names.contains(&"E");
-        (has_word || has_letters_of_levels) && names.len() >= RECORDS_MIN && 10 * names.len() >= 9 * records.len()
-    }
-
-    fn text(self, line: Surroundings<'_>) -> Option<&str> {
-        let field = fields(if self.is_before_time { line.before } else { line.after }).nth(self.index)?;
+    fn name(self, line: Surroundings<'_>) -> Option<LevelName<'_>> {
+        let side = if self.is_before_time { line.before } else { line.after };
+        let (field, rest) = fields(side).nth(self.index)?;
         // Android writes `E/Tag`, and others `level=E` or `*ERROR*`.
         let value = field.rsplit('=').next()?.split('/').next()?;
-        Some(value.trim_matches(|next: char| !next.is_alphanumeric()))
+        let text = value.trim_matches(|next: char| !next.is_alphanumeric());
+        let severity = level::from_field(text)?;
+        let is_before_word = rest.strip_prefix(' ').is_some_and(|next| next.starts_with(char::is_alphanumeric));
+        Some(LevelName { text, severity, is_bare: has_lower_case(text) && text == field && is_before_word })
     }
 }
 
-/// The words of a text. A group in brackets is one word, and so is all between two bars or tabs that separate columns.
-fn fields(text: &str) -> impl Iterator<Item = &str> {
+fn has_lower_case(text: &str) -> bool {
+    text.bytes().any(|byte| byte.is_ascii_lowercase())
+}
+
+/// Whether the names in one field of so many records are their levels.
+fn are_levels(names: &[LevelName<'_>], records: usize) -> bool {
+    let Some(first) = names.first() else { return false };
+    if names.iter().all(|name| name.may_begin_sentence()) {
+        return false;
+    }
+    // A message may be repeated, and `Error` or `I` may be one of its words. So one name alone must look like a level.
+    let is_varied = names.iter().any(|name| name.text != first.text);
+    let is_distinct = first.text.len() > 2 && first.text.bytes().all(|byte| byte.is_ascii_uppercase());
+    let is_calm = first.severity < model::Level::Warn.lowest().0;
+    let is_enough = names.len() >= 2 && (is_varied || is_distinct || is_calm);
+    // Different names that are whole words are no chance, so the other lines may have names that are unknown here.
+    let tenths_min = if is_varied && names.iter().all(|name| name.text.len() > 2) { 5 } else { 9 };
+    is_enough && 10 * names.len() >= tenths_min * records
+}
+
+/// Whether nearly all records have a name that is unlikely to be a word of a message, a flag, a direction or the letter of a drive.
+fn are_nothing_else(names: &[LevelName<'_>], records: usize) -> bool {
+    let names: Vec<_> = names.iter().filter(|name| !name.is_among(&COMMON_WORDS)).collect();
+    let has_evident_name = names.iter().any(|name| name.is_word() || name.text == "I");
+    has_evident_name && names.len() >= RECORDS_MIN && 10 * names.len() >= 9 * records
+}
+
+/// Whether a line without a known level may still turn out to be a warning or an error, once its writer's layout is learned.
+///
+/// This depends on the line alone, and errs towards yes: any word of the header counts.
+pub fn may_state_problem(line: &str) -> bool {
+    let header = super::header(line);
+    let mut severities = header.split(|next: char| !next.is_alphanumeric()).filter_map(level::from_field);
+    severities.any(|severity| severity >= model::Level::Warn.lowest().0)
+}
+
+/// The words of a text, each with the text after it. A group in brackets is one word, and so is all between two bars or tabs that separate columns.
+fn fields(text: &str) -> impl Iterator<Item = (&str, &str)> {
     let column_mark = match text.trim_start_matches([' ', ']']).chars().next() {
         Some(first @ ('|' | '\t' | ';')) => Some(first),
         // A dash separates columns only if it directly follows the time.
@@ -96,7 +175,7 @@ fn fields(text: &str) -> impl Iterator<Item = &str> {
     std::iter::from_fn(move || {
         if let Some(mark) = column_mark {
             rest = rest.split_once(mark)?.1;
-            return rest.split(mark).next();
+            return Some(rest.split_at(rest.find(mark).unwrap_or(rest.len())));
         }
         rest = rest.trim_start_matches(SEPARATORS);
         let end = match rest.chars().next()? {
@@ -106,6 +185,6 @@ fn fields(text: &str) -> impl Iterator<Item = &str> {
         };
         let field;
         (field, rest) = rest.split_at(end.unwrap_or(rest.len()));
-        Some(field)
+        Some((field, rest))
     })
 }

@@ -47,8 +47,13 @@ const HEADERS: &[&str] = &[
     "[main]TIME LEVEL ",
 ];
 const LEVELS: [Level; 3] = [Level::Info, Level::Warn, Level::Error];
-const LEVEL_NAMES: &[[&str; 3]] =
-    &[["INFO", "WARN", "ERROR"], ["INFO", "WARNING", "SEVERE"], ["정보", "경고", "심각"], ["I", "W", "E"]];
+const LEVEL_NAMES: &[[&str; 3]] = &[
+    ["INFO", "WARN", "ERROR"],
+    ["Info", "Warn", "Error"],
+    ["INFO", "WARNING", "SEVERE"],
+    ["정보", "경고", "심각"],
+    ["I", "W", "E"],
+];
 const MESSAGES: &[&str] = &[
     "order 7 accepted",
     "주문 7 접수",
@@ -99,9 +104,11 @@ proptest! {
     #[test]
     fn the_lines_of_a_sender_get_their_levels_and_never_a_wrong_one(
         (date, clock, header, names) in (select(DATES), select(CLOCKS), select(HEADERS), select(LEVEL_NAMES)),
-        events in prop::collection::vec(event(), 40..80),
+        mut events in prop::collection::vec(event(), 40..80),
         request_lines in 1..50usize,
     ) {
+        // Without an `I`, the letters `W` and `E` could be anything.
+        events[0].level = 0;
         let collector = Collector::new();
         let mut time = collector.now.0 - events.iter().map(|event| (1 + event.pause) * SECOND).sum::<i64>();
         let mut lines = Vec::new();

@@ -84,6 +84,17 @@ fn warnings_are_all_kept_unless_the_rule_says_otherwise() {
 }
 
 #[test]
+fn a_problem_whose_level_has_yet_to_be_learned_is_kept() {
+    let kept = |text: &str| keep(&["10%"], Signal::Logs, &with_trace_ids(&line(text)));
+    for problem in ["07:59:00|till|E|no answer", r#"{"stream":"stdout","log":"07:59:00;till;경고;no answer"}"#] {
+        assert_eq!(kept(problem).len(), COUNT as usize, "{problem}");
+    }
+    for other in ["07:59:00|till|I|paid", "07:59:00 INFO no error", r#"{"error":null,"message":"paid"}"#] {
+        check_share(&kept(other), 10.0);
+    }
+}
+
+#[test]
 fn the_weight_of_a_span_includes_the_sampling_of_its_sdk() {
     for (sent, weight) in [("", 8.0), ("vendor=a,ot=th:c;rv:01020304050607", 32.0)] {
         let kept = keep(&["50%", "12.5%"], Signal::Spans, &spans(sent));

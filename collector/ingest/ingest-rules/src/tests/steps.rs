@@ -177,7 +177,7 @@ fn a_number_may_have_separators_of_thousands() {
         check(steps, &format!("paid ={text}"), &format!("body=paid ={text}; won={number}"));
     }
     check(steps, "paid =-", "body=paid =-");
-    for text in ["1,5", "1.500,25", "many", "inf"] {
+    for text in ["1,5", "0,125", "-0,125", ",125", "1234,567", "1.500,25", "many", "inf"] {
         check_failure(steps, &format!("paid ={text}"), "won is not a number");
     }
 }
