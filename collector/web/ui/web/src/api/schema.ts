@@ -4725,7 +4725,7 @@ export interface components {
             disk: components["schemas"]["Disk"] | null;
             /** @description Null for a host that is no node. */
             is_ready: boolean | null;
-            /** @description Its metrics have stopped within the last 20 minutes. */
+            /** @description Its metrics have stopped within the last 15 minutes. */
             is_silent: boolean;
             /** Format: double */
             memory_ratio: number | null;
@@ -5715,7 +5715,7 @@ export interface components {
             /** @description The affected pods, at most 30. */
             pods: string[];
             /**
-             * @description `crash_loop`, `out_of_memory`: why the container ended. `rollout`, `unavailable`: why a pod waits, or `Pending`.
+             * @description `crash_loop`, `out_of_memory`: why the container ended. `rollout`, `unavailable`: why a pod waits, or else `Unscheduled` or `Pending`.
              *     `node_pressure`: the condition, such as `DiskPressure`. `disk`, `volume`: `bytes`, `inodes`, or `filling` if it will be
              *     full within four hours. Empty if unknown.
              */
@@ -5752,7 +5752,7 @@ export interface components {
             /** @description The affected pods, at most 30. */
             pods: string[];
             /**
-             * @description `crash_loop`, `out_of_memory`: why the container ended. `rollout`, `unavailable`: why a pod waits, or `Pending`.
+             * @description `crash_loop`, `out_of_memory`: why the container ended. `rollout`, `unavailable`: why a pod waits, or else `Unscheduled` or `Pending`.
              *     `node_pressure`: the condition, such as `DiskPressure`. `disk`, `volume`: `bytes`, `inodes`, or `filling` if it will be
              *     full within four hours. Empty if unknown.
              */
@@ -7667,7 +7667,7 @@ export interface components {
              * @enum {string}
              */
             state: "open" | "acknowledged" | "resolved" | "closed";
-            /** @description The headline of its cause, in English. */
+            /** @description The headline of its cause, in English. Once a host or workload has recovered, that of the fault that keeps it open. */
             title: string;
             /**
              * Format: date-time
