@@ -29,7 +29,7 @@ use queue_broker::{Destination, Envelope, OutgoingMessage, Session};
 use queue_engine::{DeadReason, HeaderValue, NewMessage};
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 
 /// How often the queue of unrouted messages is counted until it is empty.
 /// The subscription's own queue is not consumed until then, so a longer interval delays its messages.
@@ -43,6 +43,12 @@ const RENEWAL_COUNT: i64 = 2;
 /// How long an acknowledgement waits for those of earlier messages. Consumers settle their batches in any order, and only
 /// without a gap does one frame acknowledge them all.
 const GAP_WAIT: Duration = Duration::from_millis(10);
+
+/// A channel of RabbitMQ passes this many acknowledgements on to a quorum queue, and holds the others back until those are
+/// committed. Closing drops the held ones (`findings/rabbitmq-close-drops-acks.sh`). The setting is `quorum_commands_soft_limit`.
+const UNCOMMITTED_ACKS_MAX: usize = 32;
+/// The time that the broker gets to commit acknowledgements. AMQP has no way to ask whether it has.
+const COMMIT_WAIT: Duration = Duration::from_millis(500);
 
 /// Which of the settled messages to acknowledge at the broker.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -68,6 +74,9 @@ struct Feed<'s> {
     /// Settled tags above the oldest unsettled one, and when they are due.
     deferred_acks: Vec<u64>,
     flush_at: Instant,
+    /// The acknowledgements that were sent since the last pause of [`COMMIT_WAIT`], and when that time is over for the latest.
+    recent_acks: usize,
+    committed_at: Instant,
     /// The last is that of its own queue, after any with older messages. They must outlive the connection: dropping one cancels it.
     consumers: Vec<Consumer>,
     /// Whether deliveries are being dropped, and whether one of those had an ordering key.
@@ -113,6 +122,8 @@ pub(super) async fn run(broker: &RabbitMq, session: &Session) -> Result<(), Back
             unacknowledged,
             deferred_acks: Vec::new(),
             flush_at: Instant::now(),
+            recent_acks: 0,
+            committed_at: Instant::now(),
             consumers,
             dropped: None,
             dropped_tags: Vec::new(),
@@ -178,7 +189,7 @@ impl Feed<'_> {
             // acknowledgements are sent before the connection closes, or their messages would be delivered again.
             tokio::select! {
                 biased;
-                () = session.closed() => return self.acknowledge(connection, &channel, Flush::All).await.map(|()| None),
+                () = session.closed() => return self.finish(connection, &channel).await.map(|()| None),
                 () = session.acks_due() => self.acknowledge(connection, &channel, Flush::UpToGap).await?,
                 () = sleep_until(self.flush_at), if !self.deferred_acks.is_empty() => {
                     self.acknowledge(connection, &channel, Flush::All).await?;
@@ -206,7 +217,7 @@ impl Feed<'_> {
                 error = &mut lost => return Err(error),
             }
             if let Some(next) = self.next_prefetch() {
-                return self.acknowledge(connection, &channel, Flush::All).await.map(|()| Some(next));
+                return self.finish(connection, &channel).await.map(|()| Some(next));
             }
         }
     }
@@ -389,6 +400,29 @@ impl Feed<'_> {
         }
     }
 
+    /// Sends the last acknowledgements, and waits until closing the connection is unlikely to drop any.
+    async fn finish(&mut self, connection: &Connection, channel: &Channel) -> Result<(), RabbitError> {
+        self.acknowledge(connection, channel, Flush::All).await?;
+        if self.recent_acks > UNCOMMITTED_ACKS_MAX {
+            // Further deliveries return to the queue at the close, and must not fill the memory until then.
+            let discard = async { while next_batch(&mut self.consumers).await.is_ok() {} };
+            basics::ignore_error(timeout_at(self.committed_at, discard).await, "the time is meant to run out");
+        }
+        Ok(())
+    }
+
+    fn count_acks(&mut self, count: usize) {
+        if count == 0 {
+            return;
+        }
+        let now = Instant::now();
+        if now > self.committed_at {
+            self.recent_acks = 0;
+        }
+        self.recent_acks = self.recent_acks.saturating_add(count);
+        self.committed_at = now + COMMIT_WAIT;
+    }
+
     async fn acknowledge(
         &mut self,
         connection: &Connection,
@@ -421,6 +455,7 @@ impl Feed<'_> {
             .skip(below.saturating_sub(1))
             .map(|(index, tag): (usize, &u64)| channel.basic_ack(*tag, BasicAckOptions { multiple: index < below }))
             .collect();
+        self.count_acks(acks.len());
         let sent = async {
             for ack in queued(acks.into_iter()).await {
                 ack.await?;

@@ -63,8 +63,10 @@ fn a_stopped_or_hanging_owner_is_replaced(cluster: &Cluster) {
     client.publish_batch((0..100).map(|number| json!({ "data": number })));
     let (even, odd): (Vec<Value>, Vec<Value>) =
         client.take(100).into_iter().partition(|message| message["data"].as_u64().unwrap() % 2 == 0);
+    // The stop follows at once, so that the broker has not yet committed these acknowledgements.
+    let stopped = owner(&replicas, "moved");
     client.ack(&odd);
-    replicas.remove(owner(&replicas, "moved")).process.stop();
+    replicas.remove(stopped).process.stop();
 
     let client = owner_client(&replicas, "moved");
     client.expect_none();
