@@ -13,7 +13,7 @@ use super::value_test::{
     value_passes,
 };
 use crate::guard::{QueryGuard, Stop};
-use engine::{AttributeColumn, Batch, KeyLocation, RestColumn};
+use engine::{AttributeColumn, Batch, KeyLocation, RestColumn, RowEntry};
 use model::{AttributeScope, Stream, Value, ValueKind, path};
 
 /// The candidates that have the attribute, and one of whose values passes.
@@ -181,19 +181,21 @@ fn in_rest(
     guard: &QueryGuard,
 ) -> Result<InRest, Stop> {
     let mut found = InRest { passed: RowBitmap::EMPTY, has_key: RowBitmap::EMPTY };
-    let rest = slice.columns().batch().rest();
+    let rest = slice.columns().batch().rest_with_key(key);
     let start = slice.rows().start;
-    found.passed = with_entries(&rest, slice, candidates).try_retain(|row| -> Result<bool, Stop> {
-        let entries = rest.entries(start + row);
-        guard.spend(entries.len() * WORK_PER_KEY)?;
-        for entry in entries.filter(|entry| rest.key(*entry) == key) {
-            found.has_key.set(row);
-            if entry_passes(test, &rest, entry, guard)? {
-                return Ok(true);
-            }
+    let span = candidates.span();
+    let rows = start + span.start..start + span.end;
+    guard.spend(rest.entries_of_rows(rows.clone()).len() * WORK_PER_KEY)?;
+    for RowEntry { row, entry } in rest.find_key(rows, key) {
+        let row = row - start;
+        if !candidates.has(row) || found.passed.has(row) {
+            continue;
         }
-        Ok(false)
-    })?;
+        found.has_key.set(row);
+        if entry_passes(test, &rest, entry, guard)? {
+            found.passed.set(row);
+        }
+    }
     Ok(found)
 }
 
@@ -208,7 +210,7 @@ fn with_entries(rest: &RestColumn<'_>, slice: Slice<'_>, candidates: RowBitmap) 
 
 /// The candidates that have a map or list whose key is the beginning of a path.
 fn with_container(slice: Slice<'_>, candidates: RowBitmap, path: &str, guard: &QueryGuard) -> Result<RowBitmap, Stop> {
-    let rest = slice.columns().batch().rest();
+    let rest = slice.columns().batch().rest_with_key(path);
     let mut entries = rest.entries_of_rows(slice.rows());
     guard.spend(entries.len() * WORK_PER_KEY)?;
     let has_any = entries.any(|entry| leads_on(&rest, entry, path));
@@ -253,7 +255,7 @@ fn at_path(
 /// The values at a path in the maps and lists among a record's own attributes, all of which are in the list of rarer
 /// ones.
 pub fn own_values_at(batch: &Batch, row: usize, path: &str, guard: &QueryGuard) -> Result<Vec<Value>, Stop> {
-    let rest = batch.rest();
+    let rest = batch.rest_with_key(path);
     guard.spend(rest.entries(row).len() * WORK_PER_KEY)?;
     if !rest.entries(row).any(|entry| leads_on(&rest, entry, path)) {
         return Ok(Vec::new());

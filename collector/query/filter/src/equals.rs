@@ -10,6 +10,7 @@ use super::number::Number;
 use super::value_test::{PrefilterResult, ValueTest, WORK_PER_VALUE, element_passes};
 use crate::guard::{QueryGuard, Stop};
 use arrow_array::{Array, StringArray};
+use memchr::{memchr, memmem};
 use std::cell::OnceCell;
 use std::cmp::Ordering;
 use text_index::{Needle, required_word_keys};
@@ -21,6 +22,7 @@ const SHORT_BYTES_MAX: usize = 64;
 #[derive(Debug, Clone)]
 pub(crate) struct EqualsTest {
     text: Box<str>,
+    finder: memmem::Finder<'static>,
     number: Option<Number>,
     /// The bytes that the text names in lower-case hexadecimal digits.
     id: Option<Vec<u8>>,
@@ -35,6 +37,7 @@ impl EqualsTest {
         let keys = required_word_keys(Needle { text, is_open_start: false, is_open_end: false });
         EqualsTest {
             text: text.into(),
+            finder: memmem::Finder::new(text).into_owned(),
             number: Number::parse(text),
             id: decode_digits(text),
             keys,
@@ -76,7 +79,8 @@ impl ValueTest for EqualsTest {
 
     fn structured(&self, text_form: &str, guard: &QueryGuard) -> Result<bool, Stop> {
         // Only a number or an escape can be written in another way, so most lists need not be parsed.
-        if self.number.is_none() && !text_form.contains(&*self.text) && !text_form.contains('\\') {
+        let bytes = text_form.as_bytes();
+        if self.number.is_none() && self.finder.find(bytes).is_none() && memchr(b'\\', bytes).is_none() {
             return Ok(false);
         }
         Ok(*text_form == *self.text || element_passes(self, text_form, guard)?)

@@ -29,7 +29,7 @@ pub mod limits;
 mod missing;
 
 pub use external_delete::ExternalDeleteError;
-pub use formats::attributes::{AttributeColumn, AttributeEntries, AttributeEntry, RestColumn, Strings};
+pub use formats::attributes::{AttributeColumn, AttributeEntries, AttributeEntry, RestColumn, RowEntry, Strings};
 pub use formats::batch::{
     Batch, BodyField, BodySource, FieldColumn, Mark, NewBatch, ShreddedLines, Texts, UnshapedLines,
 };

@@ -68,6 +68,14 @@ pub(crate) const LISTED_NAMES_MAX: usize = 4_096;
 pub(crate) const FIELD_RUNS_MAX: usize = 128;
 /// A directory has at most one run for this many records, which keeps it below a byte for each.
 pub(crate) const RECORDS_PER_FIELD_RUN_MIN: usize = 3;
+/// A row group has a directory of its rare attributes if there is one for this many records. Fewer keys are quick to read.
+pub(crate) const DIRECTORY_RECORDS_PER_ENTRY_MAX: usize = 4;
+/// The directory locates an attribute that at most one in this many records has. A query opens no more on their own.
+pub(crate) const LOCATED_ATTRIBUTE_SHARE: usize = 5;
+/// A page of the list column has at least this many entries on average, unless it is the only one.
+pub(crate) const LIST_PAGE_ENTRIES: usize = 2_048;
+/// In a clustered row group, the records with a rare attribute are made adjacent if they are at least this many.
+pub(crate) const CLASS_RECORDS_MIN: u32 = 4;
 /// Most row groups that are clustered together. A search for the newest records opens all of them.
 pub const STRIPE_GROUPS_MAX: usize = 24;
 /// A merge clusters the records of a part again if it has fewer row groups than this.

@@ -181,7 +181,7 @@ impl<'a> View<'a> {
         match self.base {
             Base::Nothing => false,
             Base::Stored(columns, row) => {
-                let rest = columns.batch().rest();
+                let rest = columns.batch().rest_with_key(key);
                 columns.batch().attribute_columns(key).any(|column| column.is_present(row))
                     || rest.entries(row).any(|entry| rest.key(entry) == key)
                     || row_stream(columns, row).attribute(key).is_some()
@@ -392,7 +392,7 @@ fn stored_attribute(columns: RecordColumns<'_>, row: usize, key: &str, guard: &Q
 fn own_values(batch: &engine::Batch, row: usize, key: &str) -> Vec<Value> {
     let in_columns =
         batch.attribute_columns(key).filter(|column| column.is_present(row)).map(|column| column.value(row));
-    let rest = batch.rest();
+    let rest = batch.rest_with_key(key);
     in_columns.chain(rest.entries(row).filter(|entry| rest.key(*entry) == key).map(|entry| rest.value(entry))).collect()
 }
 
@@ -605,7 +605,7 @@ pub(crate) fn load_field(columns: RecordColumns<'_>, field: &Field) {
                 Some(KeyLocation::Anywhere) | None => {}
             }
             batch.attribute_columns(key).for_each(drop);
-            batch.rest();
+            batch.rest_with_key(key);
             batch.stream_indexes();
             // A path needs the enclosing attributes, and the first one with a key may be in a column.
             for (first, _) in path::halves(key) {

@@ -58,7 +58,11 @@ struct Fleet {
 
 impl Fleet {
     fn new(seed: u64, syntax: Syntax) -> Fleet {
-        let settings = PartSettings { group_records: GROUP_RECORDS, ..PartSettings::SEALED };
+        Fleet::with_row_groups(seed, syntax, GROUP_RECORDS)
+    }
+
+    fn with_row_groups(seed: u64, syntax: Syntax, group_records: usize) -> Fleet {
+        let settings = PartSettings { group_records, ..PartSettings::SEALED };
         let store =
             RecordStore::open_with(Signal::Logs, Arc::new(FaultyDisk::new(1)), "/logs".as_ref(), settings).unwrap();
         Fleet { chance: Chance::new(seed), syntax, store, records: Vec::new(), position: 0 }
@@ -247,6 +251,44 @@ fn a_query_for_a_rare_attribute_tests_only_the_records_that_have_or_inherit_it()
     assert_eq!(result.scanned, with_key.count() as u64);
     for query in ["s3_f2:*", "s4_f0=a", "s4_f1.x=2", "s3_f1.x:* OR s5_f1.x:* OR s6_f1.0:*"] {
         check_pages(&dataset, query, 60);
+    }
+}
+
+proptest! {
+    #![proptest_config(testkit::random_cases::costly_cases(8))]
+
+    #[test]
+    fn queries_on_many_rare_attributes_equal_the_reference(seed: u64, parts in proptest::sample::select(&[1, 8])) {
+        // The row groups have several pages of rare attributes.
+        let mut fleet = Fleet::with_row_groups(seed, Syntax::Attributes, 3_000);
+        fleet.add_parts(parts, 6_000 / parts as u64);
+        let dataset = fleet.dataset();
+        for _ in 0..4 {
+            // More keys than a batch reads on their own, or few.
+            let count = fleet.pick(&[1, 2, 12]);
+            let service = fleet.chance.number() % SERVICES;
+            let conditions: Vec<String> = (service..service + count).map(|service| fleet.condition(service % SERVICES)).collect();
+            check_pages(&dataset, &conditions.join(" OR "), 60);
+            check_top(&dataset, &fleet.field(service));
+        }
+    }
+}
+
+#[test]
+fn the_index_finds_the_records_with_a_rare_attribute() {
+    // Sealed, merged into a stripe, and merged by copying row groups.
+    for (parts, count) in [(1, 1_600), (8, 200), (8, 800)] {
+        let mut fleet = Fleet::with_row_groups(7, Syntax::Attributes, 200);
+        fleet.add_parts(parts, count);
+        let dataset = fleet.dataset();
+        let groups = dataset.snapshot.parts()[0].part().groups().unwrap();
+        let read_before = BytesRead::for_this_thread();
+        let found: usize =
+            groups.iter().map(|group| group.rows_with_attribute("s3_f2").unwrap().count_set_bits()).sum();
+        assert_eq!(BytesRead::for_this_thread().since(read_before).records, 0);
+        let with_key =
+            dataset.records.iter().filter(|record| record.attributes.iter().any(|(key, _)| &**key == "s3_f2"));
+        assert_eq!(found, with_key.count(), "{parts} parts of {count}");
     }
 }
 

@@ -19,6 +19,7 @@ pub(crate) mod typed;
 use arrow_array::{Array, BooleanArray, Float64Array, Int64Array, ListArray, StringArray, StructArray};
 use arrow_array::{UInt8Array, UInt64Array};
 use arrow_schema::{DataType, Field, Fields};
+use memchr::memmem;
 use model::{Value, ValueKind};
 use std::ops::Range;
 
@@ -51,6 +52,17 @@ pub struct RestColumn<'a> {
     kinds: &'a [u8],
     bits: &'a [u64],
     texts: &'a StringArray,
+    /// The key of all entries, if only those of one key were read.
+    only_key: Option<&'a str>,
+}
+
+/// An entry of the list column, and its record.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct RowEntry {
+    /// The number of the record.
+    pub row: usize,
+    /// The number of the entry.
+    pub entry: usize,
 }
 
 /// Which column of a batch holds which key and type.
@@ -118,6 +130,57 @@ impl<'a> RestColumn<'a> {
             kinds: downcast::<UInt8Array>(columns.column(1)).values(),
             bits: downcast::<UInt64Array>(columns.column(2)).values(),
             texts: downcast(columns.column(3)),
+            only_key: None,
+        }
+    }
+
+    /// Like [`RestColumn::new`], for a column whose entries all have this key.
+    pub(crate) fn with_only_key(column: &'a dyn Array, key: &'a str) -> RestColumn<'a> {
+        RestColumn { only_key: Some(key), ..RestColumn::new(column) }
+    }
+
+    /// The entries of consecutive records that have this key, in order.
+    pub fn find_key(&self, rows: Range<usize>, key: &str) -> Vec<RowEntry> {
+        let mut found = Vec::new();
+        let mut row = rows.start;
+        let mut add = |entry: usize| {
+            while entry_index(self.offsets[row + 1]) <= entry {
+                row += 1;
+            }
+            found.push(RowEntry { row, entry });
+        };
+        let entries = self.entries_of_rows(rows);
+        if self.only_key == Some(key) {
+            for entry in entries {
+                add(entry);
+            }
+        } else if key.is_empty() {
+            for entry in entries.filter(|entry| self.key(*entry).is_empty()) {
+                add(entry);
+            }
+        } else {
+            self.search_keys(entries, key, add);
+        }
+        found
+    }
+
+    /// Calls back with the entries that have a key, which is not empty. One search through the bytes of all keys is several
+    /// times as quick as a comparison for each.
+    fn search_keys(&self, entries: Range<usize>, key: &str, mut found: impl FnMut(usize)) {
+        let finder = memmem::Finder::new(key);
+        let start = |entry: usize| entry_index(self.keys.value_offsets()[entry]);
+        let bytes = &self.keys.value_data()[..start(entries.end)];
+        let mut entry = entries.start;
+        while let Some(distance) = finder.find(&bytes[start(entry)..]) {
+            let position = start(entry) + distance;
+            while start(entry + 1) <= position {
+                entry += 1;
+            }
+            // The bytes may also be a part of a longer key, or span two keys.
+            if start(entry) == position && start(entry + 1) == position + key.len() {
+                found(entry);
+            }
+            entry += 1;
         }
     }
 

@@ -143,9 +143,19 @@ struct LoadedColumns {
     damage: OnceLock<PartError>,
     /// The locations of the first keys that were looked up. The part's own cache of them needs a lock.
     key_locations: [OnceLock<(Box<str>, KeyLocation)>; KEY_LOCATIONS],
+    /// The entries of the first keys that were read on their own.
+    key_entries: [OnceLock<KeyEntries>; KEY_LOCATIONS],
 }
 
-/// How many key locations a batch caches itself.
+/// The list column with the entries of only one key.
+#[derive(Debug)]
+struct KeyEntries {
+    key: Box<str>,
+    /// `None` when the whole column must be read.
+    column: Option<ArrayRef>,
+}
+
+/// For how many keys a batch caches the location, and the entries.
 const KEY_LOCATIONS: usize = 8;
 
 impl LoadedColumns {
@@ -306,6 +316,7 @@ impl Batch {
                 coded: vec![OnceLock::new(); layout.own_columns()].into(),
                 damage: OnceLock::new(),
                 key_locations: Default::default(),
+                key_entries: Default::default(),
             })),
         }
     }
@@ -557,7 +568,8 @@ impl Batch {
             }
             Columns::Stored(stored) => {
                 let coded = stored.coded.iter().filter_map(OnceLock::get).flatten();
-                let loaded = stored.columns.iter().filter_map(OnceLock::get).chain(coded);
+                let by_key = stored.key_entries.iter().filter_map(|entries| entries.get()?.column.as_ref());
+                let loaded = stored.columns.iter().filter_map(OnceLock::get).chain(coded).chain(by_key);
                 let pages = stored.text_pages.as_ref().map_or(0, TextPages::memory_bytes)
                     + stored.shreds.as_ref().map_or(0, Shreds::memory_bytes);
                 let columns: usize = loaded.map(|column| column.get_array_memory_size()).sum();

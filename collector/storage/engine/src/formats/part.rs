@@ -15,6 +15,7 @@
 //!
 //! Start at [`write_part`] for writing, at [`merge_parts()`] for merging, at [`Part::open`] for reading.
 
+mod attribute_directory;
 mod bytes_read;
 mod checksums;
 pub(crate) mod chunk_pages;

@@ -22,7 +22,7 @@ mod sample;
 mod skeleton;
 mod write;
 
-pub(crate) use directory::{FieldDirectory, FieldRun};
+pub(crate) use directory::{DirectoryWriter, FieldDirectory, FieldRun, LineField};
 pub use key::{BodyKey, BodyKind, BodyName};
 pub(crate) use key::{SKELETON_COLUMN, Spelling};
 pub(crate) use leaves::{PathMatch, find_path, is_usable_path};

@@ -86,7 +86,7 @@ fn attribute<'a>(batch: &'a Batch, key: &'a str, rows: &[usize]) -> Column<'a> {
         }
         Some(KeyLocation::Anywhere) | None => first_present(batch.attribute_columns(key), rows)
             .or(rows, |rows| {
-                let rest = batch.rest();
+                let rest = batch.rest_with_key(key);
                 Column::plain(rows.iter().map(|row| rest_attribute(&rest, key, *row)))
             })
             .or(rows, |rows| inherited_attribute(batch, key, rows)),

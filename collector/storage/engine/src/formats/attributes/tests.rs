@@ -198,3 +198,23 @@ proptest! {
         }
     }
 }
+
+proptest! {
+    /// Keys of two letters are often parts of each other, and of two neighbours.
+    #[test]
+    fn a_key_is_found_only_where_it_is_whole(
+        records in prop::collection::vec(prop::collection::vec("[ab]{0,3}", 0..4), 1..30),
+        key in "[ab]{0,3}",
+        ends: [prop::sample::Index; 2],
+    ) {
+        // Lists get no column.
+        let lists = |keys: &Vec<String>| keys.iter().map(|key| attribute(key, Value::Array(Vec::new()))).collect();
+        let batch = batch(&with_attributes(records.iter().map(lists).collect()));
+        let rest = batch.rest();
+        let [first, second] = ends.map(|end| end.index(records.len() + 1));
+        let rows = first.min(second)..first.max(second);
+        let all = rows.clone().flat_map(|row| rest.entries(row).map(move |entry| RowEntry { row, entry }));
+        let expected: Vec<RowEntry> = all.filter(|found| rest.key(found.entry) == key).collect();
+        prop_assert_eq!(rest.find_key(rows, &key), expected);
+    }
+}

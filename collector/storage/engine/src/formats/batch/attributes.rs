@@ -1,6 +1,6 @@
 //! Reads the attributes of a batch. How they are stored is described in [`crate::formats::attributes`].
 
-use super::Batch;
+use super::{Batch, Columns, KeyEntries};
 use crate::formats::attributes::{AttributeColumn, IN_REST, RestColumn, Strings, downcast};
 use arrow_array::BinaryArray;
 use model::{Attributes, ValueKind};
@@ -39,6 +39,25 @@ impl Batch {
     /// The attributes without a column of their own.
     pub fn rest(&self) -> RestColumn<'_> {
         RestColumn::new(self.column(self.attribute_layout().rest))
+    }
+
+    /// Like [`Batch::rest`], for a caller that looks only for one key, and for the maps and lists that the key leads into.
+    ///
+    /// The entries of other keys may be missing, so the numbers of entries are valid only in the result.
+    pub fn rest_with_key(&self, key: &str) -> RestColumn<'_> {
+        let Columns::Stored(stored) = &self.columns else { return self.rest() };
+        if self.has_read(self.attribute_layout().rest) {
+            return self.rest();
+        }
+        for slot in &stored.key_entries {
+            let entries =
+                slot.get_or_init(|| KeyEntries { key: key.into(), column: stored.group.entries_with_key(key) });
+            if *entries.key == *key {
+                let Some(column) = &entries.column else { break };
+                return RestColumn::with_only_key(column, &entries.key);
+            }
+        }
+        self.rest()
     }
 
     /// The attributes of a record as they were sent.

@@ -5,11 +5,12 @@
 //! groups of a stripe overlap in time, and a search for the newest records opens them all. So only logs with many rare
 //! fields are clustered (docs/decisions/0064).
 //!
-//! Within a row group, the lines of a service that have the same fields are adjacent. The shared columns then have long
+//! Within a row group, the records of a service that have the same fields or attributes are adjacent. The columns then have long
 //! runs of nulls and of similar values, which are small and quick to decode.
 //!
 //! Start at [`RecordSample`], [`sort_by_service`] and [`FieldClasses`].
 
+use crate::formats::attributes::RestColumn;
 use crate::formats::batch::Batch;
 use crate::formats::layout::Layout;
 use crate::formats::name_set::NameSet;
@@ -17,14 +18,19 @@ use crate::formats::part::stream_numbers::service_numbers;
 use crate::formats::part::words::{GroupWords, LetteredShapes};
 use crate::formats::part::write::RowAt;
 use crate::formats::shred::LineSample;
-use crate::limits::FEW_FIELDS_MAX;
+use crate::formats::text_numbers::TextNumbers;
+use crate::limits::{CLASS_RECORDS_MIN, FEW_FIELDS_MAX};
 use memchr::{memchr_iter, memrchr3};
 use model::LineSyntax;
+use std::cell::OnceCell;
 use std::collections::HashMap;
 use std::sync::Arc;
 use text_index::ShapeTable;
 use text_index::limits::SHAPE_BYTES_MAX;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+/// The width of the class of a record's attributes.
+const CLASS_BITS: u32 = u32::BITS - 1;
 
 /// The fields and attributes of some log records.
 pub(super) struct RecordSample {
@@ -112,13 +118,17 @@ impl FieldClasses {
         words: &mut GroupWords,
     ) -> Vec<RowAt> {
         let mut keys = Vec::with_capacity(rows.len());
+        let attribute_classes = OnceCell::new();
         for (index, (shape, service)) in words.shapes.iter().zip(service_numbers(batches, rows)).enumerate() {
             let service = u64::from(service) << u32::BITS;
             let key = match self.0.get(*shape as usize) {
                 // Most searches for a word read these lines and no others, so they share the last pages.
                 None => 1 << 63 | service | u64::from(unshaped_class(layout, batches, rows[index])),
                 // Only plain messages are read by the page, so only they gain from keeping their ids apart.
-                Some(0) => service | u64::from(lettered.is_lettered(*shape)),
+                Some(0) => {
+                    let classes = attribute_classes.get_or_init(|| classify_by_attributes(batches, rows));
+                    service | u64::from(lettered.is_lettered(*shape)) << CLASS_BITS | u64::from(classes[index])
+                }
                 Some(class) => service | u64::from(*class),
             };
             keys.push((key, index));
@@ -128,6 +138,55 @@ impl FieldClasses {
         reverse_every_other_run(&mut keys, |index| times[rows[index].batch()][rows[index].row()]);
         words.shapes = keys.iter().map(|(_, index)| words.shapes[*index]).collect();
         keys.iter().map(|(_, index)| rows[*index]).collect()
+    }
+}
+
+/// For each record a number that is equal where records have the same rarest attribute, and as many attributes.
+///
+/// The set of all keys would be no better: each optional attribute would split the records with a rare one in two.
+fn classify_by_attributes(batches: &[Arc<Batch>], rows: &[RowAt]) -> Vec<u32> {
+    let keys = RecordKeys::new(batches, rows);
+    let mut counts = vec![0_u32; keys.distinct_count];
+    for key in &keys.numbers {
+        counts[*key as usize] += 1;
+    }
+    let mut classes = Vec::with_capacity(rows.len());
+    for ends in keys.ends.windows(2) {
+        let record_keys = &keys.numbers[ends[0]..ends[1]];
+        let counted = record_keys.iter().map(|key| (counts[*key as usize], *key));
+        let rarest = counted.filter(|(count, _)| *count >= CLASS_RECORDS_MIN).min();
+        let key_count = u8::try_from(record_keys.len()).unwrap_or(u8::MAX);
+        let class = rarest.map_or(0, |(_, key)| (key + 1) << u8::BITS | u32::from(key_count));
+        classes.push(class % (1 << CLASS_BITS));
+    }
+    classes
+}
+
+/// The keys of the attributes of some records, numbered.
+struct RecordKeys {
+    numbers: Vec<u32>,
+    /// Where the keys of each record begin, and where the last ones end.
+    ends: Vec<usize>,
+    distinct_count: usize,
+}
+
+impl RecordKeys {
+    fn new(batches: &[Arc<Batch>], rows: &[RowAt]) -> RecordKeys {
+        let mut known = TextNumbers::default();
+        let mut columns: Vec<Option<(RestColumn<'_>, Vec<u32>)>> = vec![None; batches.len()];
+        let mut numbers = Vec::new();
+        let mut ends = vec![0];
+        for at in rows {
+            let batch = &batches[at.batch()];
+            let (rest, typed) = columns[at.batch()].get_or_insert_with(|| {
+                let typed = batch.typed_column_keys().map(|key| known.number(key.as_bytes()).0);
+                (batch.rest(), typed.collect())
+            });
+            numbers.extend(batch.attribute_order(at.row()).iter().filter_map(|column| typed.get(usize::from(*column))));
+            numbers.extend(rest.entries(at.row()).map(|entry| known.number(rest.key(entry).as_bytes()).0));
+            ends.push(numbers.len());
+        }
+        RecordKeys { numbers, ends, distinct_count: known.count() }
     }
 }
 

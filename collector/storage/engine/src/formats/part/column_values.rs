@@ -68,11 +68,13 @@ pub(crate) struct Dictionary<'a> {
     chunk: &'a [u8],
     page: PackedPage,
     unpacked: OnceCell<Vec<u8>>,
+    /// Where each text begins, in a dictionary of texts.
+    starts: OnceCell<Vec<usize>>,
 }
 
 impl<'a> Dictionary<'a> {
     pub(crate) fn new(chunk: &'a [u8], page: PackedPage) -> Dictionary<'a> {
-        Dictionary { chunk, page, unpacked: OnceCell::new() }
+        Dictionary { chunk, page, unpacked: OnceCell::new(), starts: OnceCell::new() }
     }
 
     /// How many values there are, and their bytes.
@@ -100,7 +102,11 @@ impl<'a> Dictionary<'a> {
     /// Locates the start of each text.
     fn texts(&self) -> Result<DictionaryTexts<'_>, Unfamiliar> {
         let (count, bytes) = self.values()?;
-        Ok(DictionaryTexts { bytes, starts: value_starts(bytes, count)? })
+        if self.starts.get().is_none() {
+            let starts = value_starts(bytes, count)?;
+            self.starts.get_or_init(|| starts);
+        }
+        Ok(DictionaryTexts { bytes, starts: self.starts.get().ok_or(Unfamiliar)? })
     }
 }
 

@@ -160,8 +160,8 @@ impl StoredGroup {
             || self.with_inventory(|inventory| inventory.attributes.may_have(key)).unwrap_or(true)
     }
 
-    /// The only records of the whole row group for which [`StoredGroup::may_have_attribute`] may hold. It reads the keys of the
-    /// attributes without a column, and none of their values.
+    /// The only records of the whole row group for which [`StoredGroup::may_have_attribute`] may hold. Where the directory does
+    /// not tell, it reads the keys of the attributes without a column, and none of their values.
     ///
     /// `None` for a key with a column, and after an error, which reading the attribute will report.
     pub fn rows_with_attribute(&self, key: &str) -> Option<BooleanBuffer> {
@@ -171,6 +171,12 @@ impl StoredGroup {
         if !self.may_have_attribute(key) {
             return Some(BooleanBuffer::new_unset(self.all_records()));
         }
+        if !self.may_have_container_of(key)
+            && let Ok(directory) = self.contents.attribute_directory(self.number)
+            && let Some(runs) = directory.runs(key)
+        {
+            return Some(StoredGroup { only: None, ..self.clone() }.mark_runs(runs.iter()));
+        }
         let containers = key.match_indices('.').map(|(dot, _)| &key[..dot]);
         let keys: Vec<Box<str>> = containers.chain([key]).map(Box::from).collect();
         let root = self.file_layout().for_batch_column(self.layout.attribute_layout().rest);
@@ -178,6 +184,31 @@ impl StoredGroup {
         let reading = StoredGroup { file: Arc::default(), ..self.clone() };
         let chunk = reading.read_chunk(self.leaves(root).ok()?.start).ok()?;
         rows_with_text(&chunk.bytes, chunk.format, self.all_records(), &keys).ok()
+    }
+
+    /// False when the key of an attribute leads into no map or list.
+    fn may_have_container_of(&self, key: &str) -> bool {
+        self.with_inventory(|inventory| inventory.attributes.may_have_container_of(key)).unwrap_or(key.contains('.'))
+    }
+
+    /// Reads the list column without the entries of other keys.
+    ///
+    /// `None` when the key may lead into a map or list, and after an error, which reading the whole column will report.
+    pub(crate) fn entries_with_key(&self, key: &str) -> Option<ArrayRef> {
+        let index = self.layout.attribute_layout().rest;
+        if self.with_inventory(|inventory| inventory.attributes.may_have(key)) == Some(false) {
+            return Some(self.blank(index));
+        }
+        if self.may_have_container_of(key) {
+            return None;
+        }
+        let root = self.file_layout().for_batch_column(index);
+        let chunks = self.read_chunks(root).ok()?;
+        let leaves = &chunk_bytes(&chunks);
+        let data_type = &self.data_type(index);
+        let column = ListColumn { leaves, data_type, records: self.all_records(), only: self.only.as_deref() };
+        let entries = column.read_key(key).ok()?;
+        self.has_sense(index, &*entries).then_some(entries)
     }
 
     /// True when a column of this attribute may have values.
@@ -402,6 +433,10 @@ impl StoredGroup {
         Ok(Chunk { start: entry.start, bytes, format: self.contents.schema.chunk_format(leaf, &entry) })
     }
 
+    fn read_chunks(&self, root: usize) -> Result<Vec<Chunk>, PartError> {
+        self.leaves(root)?.map(|leaf| self.read_chunk(leaf)).collect()
+    }
+
     /// Reads a column of the batch. `distinct` is its dictionary, if that was read already.
     pub(crate) fn load(&self, index: usize, distinct: Option<&StringArray>) -> Result<ArrayRef, PartError> {
         let column = self.read(self.contents.file_layout.for_batch_column(index), distinct)?;
@@ -494,7 +529,7 @@ impl StoredGroup {
     /// Reads a column of the file.
     pub(crate) fn read(&self, root: usize, distinct: Option<&StringArray>) -> Result<ArrayRef, PartError> {
         let contents = &*self.contents;
-        let chunks = self.leaves(root)?.map(|leaf| self.read_chunk(leaf)).collect::<Result<Vec<Chunk>, _>>()?;
+        let chunks = self.read_chunks(root)?;
         // The library reads the forms that this program does not write, and reports damage.
         if let Ok(column) = self.read_by_hand(root, &chunks, distinct) {
             return Ok(column);
@@ -651,12 +686,15 @@ impl StoredGroup {
         let data_type = self.contents.schema.arrow.fields().get(root).ok_or(Unfamiliar)?.data_type();
         let records = self.all_records();
         let only = self.only.as_deref();
-        let leaves: Vec<(&[u8], ChunkFormat)> = chunks.iter().map(|chunk| (&chunk.bytes[..], chunk.format)).collect();
-        match leaves.as_slice() {
+        match chunk_bytes(chunks).as_slice() {
             &[(chunk, format)] => FlatColumn { chunk, format, data_type, records, only }.read(distinct),
             leaves => ListColumn { leaves, data_type, records, only }.read(),
         }
     }
+}
+
+fn chunk_bytes(chunks: &[Chunk]) -> Vec<(&[u8], ChunkFormat)> {
+    chunks.iter().map(|chunk| (&chunk.bytes[..], chunk.format)).collect()
 }
 
 /// Converts timestamps to plain integers.

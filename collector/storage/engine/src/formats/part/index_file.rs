@@ -57,6 +57,8 @@ pub(crate) enum Section {
     Inventory,
     /// Which records of a row group have each rare field.
     FieldDirectory,
+    /// Which records of a row group have each attribute without a column.
+    AttributeDirectory,
 }
 
 impl Section {
@@ -85,6 +87,7 @@ impl Section {
             Section::Spellings => "spellings of fields",
             Section::Inventory => "inventory of a row group",
             Section::FieldDirectory => "directory of fields",
+            Section::AttributeDirectory => "directory of attributes",
         }
     }
 }

@@ -6,6 +6,7 @@ use crate::formats::attributes::{RestColumn, downcast};
 use crate::formats::name_set::NameSet;
 use crate::formats::part::rollup::CountedColumns;
 use crate::formats::part::table::{TableReader, TableWriter};
+use crate::formats::text_numbers::TextNumbers;
 use arrow_array::UInt32Array;
 use model::ValueKind;
 
@@ -28,8 +29,12 @@ impl Inventory {
         streams.dedup();
         let rest = RestColumn::new(&*columns.rest);
         let mut attributes = NameSet::EMPTY;
+        let mut keys = TextNumbers::default();
         for entry in 0..rest.len() {
-            attributes.add(rest.key(entry));
+            let (_, is_new) = keys.number(rest.key(entry).as_bytes());
+            if is_new {
+                attributes.add(rest.key(entry));
+            }
             if matches!(rest.kind(entry), ValueKind::Array | ValueKind::Map) {
                 attributes.add_container(rest.key(entry));
             }

@@ -92,6 +92,7 @@ struct GroupWords {
     spellings: CachedValue<Vec<u8>>,
     inventory: CachedValue<Option<Inventory>>,
     field_directory: CachedValue<FieldDirectory>,
+    attribute_directory: CachedValue<FieldDirectory>,
 }
 
 impl std::fmt::Debug for Part {
@@ -455,15 +456,25 @@ impl Contents {
 
     /// Where the rare fields of a row group are. It is empty where the index has none.
     pub(crate) fn field_directory(&self, group: usize) -> Result<Arc<FieldDirectory>, PartError> {
-        self.group_words[group].field_directory.get_bulky(&self.cache(), || {
-            let bytes = self.index.section(Section::FieldDirectory, u32::try_from(group).unwrap_or(u32::MAX));
-            let Some(bytes) = self.note_damage(bytes)? else { return Ok((FieldDirectory::default(), 0)) };
-            let records = self.groups[group].records;
-            let directory = unpacked(&bytes).and_then(|plain| FieldDirectory::decode(&plain, &self.body, records));
-            let directory = self.require_decoded(directory, "the directory of a row group's fields cannot be read")?;
-            let bytes = directory.memory_bytes();
-            Ok((directory, bytes))
-        })
+        let cached = &self.group_words[group].field_directory;
+        cached.get_bulky(&self.cache(), || self.read_directory(Section::FieldDirectory, group))
+    }
+
+    /// Like [`Contents::field_directory`], for the attributes without a column.
+    pub(crate) fn attribute_directory(&self, group: usize) -> Result<Arc<FieldDirectory>, PartError> {
+        let cached = &self.group_words[group].attribute_directory;
+        cached.get_bulky(&self.cache(), || self.read_directory(Section::AttributeDirectory, group))
+    }
+
+    /// Returns a directory and its bytes of memory.
+    fn read_directory(&self, section: Section, group: usize) -> Result<(FieldDirectory, u64), PartError> {
+        let bytes = self.index.section(section, u32::try_from(group).unwrap_or(u32::MAX));
+        let Some(bytes) = self.note_damage(bytes)? else { return Ok((FieldDirectory::default(), 0)) };
+        let records = self.groups[group].records;
+        let directory = unpacked(&bytes).and_then(|plain| FieldDirectory::decode(&plain, &self.body, records));
+        let directory = self.require_decoded(directory, "a directory of a row group cannot be read")?;
+        let bytes = directory.memory_bytes();
+        Ok((directory, bytes))
     }
 
     /// The distinct shapes.

@@ -1,9 +1,10 @@
-//! Packs columns without lists into column chunks by hand.
+//! Packs columns into column chunks by hand.
 //!
 //! The Parquet library packs any column; that generality costs it ten nanoseconds for each value of a constant column,
 //! a hash for each record of a text that all records share, and two zstd contexts for each chunk. So columns of the
 //! types that parts have are packed here, in forms that [`flat_column`] and every Parquet reader can read: pages of
-//! version 1, compressed with zstd. Anything else is left to the library, as are lists. [`form`] chooses the encoding.
+//! version 1, compressed with zstd. So is the list of rare attributes. Anything else is left to the library.
+//! [`form`] chooses the encoding.
 //!
 //! Source: parquet-format, `parquet.thrift` and Encodings.md.
 //!
@@ -14,18 +15,22 @@
 pub(crate) mod chunk;
 mod dictionary;
 pub(crate) mod form;
+mod list_levels;
 pub(crate) mod numbers;
 mod values;
 pub(crate) mod varied;
 
+use crate::formats::attributes::{entry_index, rest_entry};
 use crate::formats::part::column_values::PREFIX_BYTES_MAX;
 use crate::formats::part::open::Ranges;
 use crate::formats::part::records_file::PackedChunk;
-use arrow_array::ArrayRef;
+use arrow_array::cast::AsArray;
+use arrow_array::{Array, ArrayRef};
 use arrow_schema::DataType;
 use chunk::{Chunk, PackedBytes};
 use dictionary::numbered;
 use form::{Choice, Form, Repeats};
+use list_levels::ListLevels;
 use numbers::{index_width, put_aligned_deltas, put_deltas, put_hybrid, put_levels};
 use parquet::basic::{Compression, Encoding, Type};
 use parquet::errors::{ParquetError, Result};
@@ -72,7 +77,21 @@ pub(crate) fn null_count(physical: Type, nulls: u64) -> Statistics {
 
 /// True for columns that are packed here.
 pub(crate) fn is_packed_by_hand(data_type: &DataType) -> bool {
-    Values::are_of(data_type)
+    Values::are_of(data_type) || is_attribute_list(data_type)
+}
+
+/// True for the list of rare attributes, which [`ColumnPacker::pack_list`] packs.
+pub(crate) fn is_attribute_list(data_type: &DataType) -> bool {
+    matches!(data_type, DataType::List(entry) if **entry == rest_entry())
+}
+
+/// A leaf of the file that is being packed.
+#[derive(Clone, Copy)]
+struct Leaf<'a> {
+    described: &'a ColumnDescPtr,
+    properties: &'a WriterProperties,
+    /// `None` outside a list.
+    list: Option<&'a ListLevels>,
 }
 
 impl ColumnPacker {
@@ -85,10 +104,39 @@ impl ColumnPacker {
         properties: &WriterProperties,
         choice: Option<&mut Choice>,
     ) -> Result<PackedChunk> {
+        self.pack_leaf(column, Leaf { described, properties, list: None }, choice)
+    }
+
+    /// Packs the leaves of the list of rare attributes. `described` and `choices` begin with those of its first leaf.
+    pub(crate) fn pack_list(
+        &mut self,
+        column: &ArrayRef,
+        described: &[ColumnDescPtr],
+        properties: &WriterProperties,
+        choices: &mut [Option<Choice>],
+    ) -> Result<Vec<PackedChunk>> {
+        let refused =
+            || ParquetError::General("cannot encode the rare attributes: they are no list of entries".to_owned());
+        let lists = column.as_list_opt::<i32>().filter(|lists| lists.null_count() == 0).ok_or_else(refused)?;
+        let first = entry_index(lists.offsets().first());
+        let count = entry_index(lists.offsets().last()) - first;
+        let entries = lists.values().as_struct_opt().ok_or_else(refused)?.slice(first, count);
+        let levels = ListLevels::new(lists.value_offsets());
+        let mut chunks = Vec::new();
+        for ((values, described), choice) in entries.columns().iter().zip(described).zip(choices) {
+            let leaf = Leaf { described, properties, list: Some(&levels) };
+            let chunk = self.pack_leaf(values, leaf, choice.as_mut())?;
+            chunks.push(PackedChunk { records: lists.len() as u64, ..chunk });
+        }
+        Ok(chunks)
+    }
+
+    fn pack_leaf(&mut self, column: &ArrayRef, leaf: Leaf<'_>, choice: Option<&mut Choice>) -> Result<PackedChunk> {
+        let Leaf { described, properties, list } = leaf;
         let path = described.path();
         let refused = |why: &str| ParquetError::General(format!("cannot encode column {path}: {why}"));
         let values = Values::from_column(&**column).ok_or_else(|| refused("its type is not supported"))?;
-        let is_nullable = described.max_def_level() > 0;
+        let is_nullable = list.is_none() && described.max_def_level() > 0;
         if values.has_nulls() && !is_nullable {
             return Err(refused("it has nulls, but its field is not nullable"));
         }
@@ -100,10 +148,12 @@ impl ColumnPacker {
         self.compressor.set_compression_level(level.compression_level())?;
         let records = column.len() as u64;
         let PackedBytes { bytes, mut builder } = match choice {
-            Some(choice) => {
-                choice.pack(&values, usual, |form| self.pack_as(values, records, described, properties, form))?
+            // Lists without any entry need no dictionary.
+            _ if list.is_some() && records == 0 => {
+                self.pack_as(values, leaf, Form { encoding: Encoding::PLAIN, ..usual })?.0
             }
-            None => self.pack_as(values, records, described, properties, usual)?.0,
+            Some(choice) => choice.pack(&values, usual, |form| self.pack_as(values, leaf, form))?,
+            None => self.pack_as(values, leaf, usual)?.0,
         };
         builder = builder.set_statistics(match values.bounds() {
             Some((least, most)) if properties.statistics_enabled(path) != EnabledStatistics::None => {
@@ -116,27 +166,23 @@ impl ColumnPacker {
     }
 
     /// Packs values in one form. Also returns the packed size, by which forms are compared.
-    fn pack_as(
-        &mut self,
-        values: Values<'_>,
-        records: u64,
-        described: &ColumnDescPtr,
-        properties: &WriterProperties,
-        form: Form,
-    ) -> Result<(PackedBytes, usize)> {
+    fn pack_as(&mut self, values: Values<'_>, leaf: Leaf<'_>, form: Form) -> Result<(PackedBytes, usize)> {
+        let Leaf { described, properties, list } = leaf;
         for parameter in form.repeats.parameters() {
             self.compressor.set_parameter(parameter)?;
         }
         let page_records = properties.column_data_page_row_count_limit(described.path()).max(1);
         let packing = PackState {
             values,
+            list,
             is_nullable: described.max_def_level() > 0,
             page_records: if form.repeats == Repeats::Distant { usize::MAX } else { page_records },
             dictionary_bytes_max: properties.dictionary_page_size_limit(),
             page: &mut self.page,
             chunk: Chunk::new(&mut self.compressor),
         };
-        let packed = packing.pack(form)?.end(described.clone(), records)?;
+        let level_count = list.map_or(values.len(), ListLevels::level_count);
+        let packed = packing.pack(form)?.end(described.clone(), level_count as u64)?;
         let bytes = packed.bytes.len();
         Ok((packed, bytes))
     }
@@ -149,6 +195,7 @@ type PutValues<'p> = &'p dyn Fn(&mut Vec<u8>, Range<usize>, Range<usize>) -> Opt
 /// A column that is being packed.
 struct PackState<'a, 'c> {
     values: Values<'a>,
+    list: Option<&'a ListLevels>,
     is_nullable: bool,
     page_records: usize,
     dictionary_bytes_max: usize,
@@ -205,6 +252,13 @@ impl<'c> PackState<'_, 'c> {
 
     /// Puts all records into pages.
     fn put_pages(mut self, encoding: Encoding, put: PutValues<'_>) -> Result<Chunk<'c>> {
+        if let Some(list) = self.list {
+            for page in &list.pages {
+                self.page.clone_from(&page.levels);
+                self.put_page(page.level_count, page.entries.clone(), page.entries.clone(), encoding, put)?;
+            }
+            return Ok(self.chunk);
+        }
         let is_dictionary = encoding == Encoding::RLE_DICTIONARY;
         let mut first = 0;
         let mut first_there = 0;
@@ -224,18 +278,29 @@ impl<'c> PackState<'_, 'c> {
             if self.is_nullable {
                 put_levels(self.page, self.values.nulls(), rows.clone());
             }
-            if there.is_empty() && !is_dictionary {
-                // Readers seldom meet the other encodings without any value.
-                self.chunk.put_data(rows.len(), Encoding::PLAIN, self.page)?;
-                continue;
-            }
-            let levels = self.page.len();
-            let piece = put(self.page, rows.clone(), there);
-            let piece = piece.or((levels >= PIECE_BYTES_MIN).then_some(self.page.len() - levels));
-            let piece = piece.filter(|piece| *piece >= PIECE_BYTES_MIN).unwrap_or(usize::MAX);
-            self.chunk.put_data_in_pieces(rows.len(), encoding, self.page, piece)?;
+            self.put_page(rows.len(), rows, there, encoding, put)?;
         }
         Ok(self.chunk)
+    }
+
+    /// Adds the values to a page that has its levels, and packs it.
+    fn put_page(
+        &mut self,
+        level_count: usize,
+        rows: Range<usize>,
+        there: Range<usize>,
+        encoding: Encoding,
+        put: PutValues<'_>,
+    ) -> Result<()> {
+        if there.is_empty() && encoding != Encoding::RLE_DICTIONARY {
+            // Readers seldom meet the other encodings without any value.
+            return self.chunk.put_data(level_count, Encoding::PLAIN, self.page);
+        }
+        let levels = self.page.len();
+        let piece = put(self.page, rows, there);
+        let piece = piece.or((levels >= PIECE_BYTES_MIN).then_some(self.page.len() - levels));
+        let piece = piece.filter(|piece| *piece >= PIECE_BYTES_MIN).unwrap_or(usize::MAX);
+        self.chunk.put_data_in_pieces(level_count, encoding, self.page, piece)
     }
 }
 

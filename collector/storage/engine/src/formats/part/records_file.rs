@@ -12,7 +12,7 @@ use crate::formats::part::checksums::ChunkChecksums;
 use crate::formats::part::error::PartError;
 use crate::formats::part::open::Ranges;
 use crate::formats::part::pack::form::Choice;
-use crate::formats::part::pack::{ColumnPacker, is_packed_by_hand, null_count};
+use crate::formats::part::pack::{ColumnPacker, is_attribute_list, is_packed_by_hand, null_count};
 use crate::formats::part::thrift::list_in_struct;
 use crate::formats::shred::spread;
 use arrow_array::ArrayRef;
@@ -103,7 +103,7 @@ pub(crate) struct RecordsWriter {
     leaves: Vec<ColumnDescPtr>,
     /// For columns that are not packed by hand.
     library: ArrowRowGroupWriterFactory,
-    /// For each column whose form follows its values, the form that was chosen.
+    /// For each leaf whose form follows its values, the form that was chosen.
     choices: Vec<Option<Choice>>,
     /// The footer entries of the row groups so far.
     groups: Vec<RowGroupMetaData>,
@@ -130,7 +130,8 @@ impl RecordsWriter {
         let (_, library) = begin(Arc::new(Schema::new(others.collect::<Vec<FieldRef>>())))?;
         let (writer, _) = begin(schema.clone())?;
         let leaves = writer.schema_descr().columns().to_vec();
-        let choices = (0..schema.fields().len()).map(|index| adaptive.contains(&index).then(Choice::default)).collect();
+        let roots = (0..leaves.len()).map(|leaf| writer.schema_descr().get_column_root_idx(leaf));
+        let choices = roots.map(|root| adaptive.contains(&root).then(Choice::default)).collect();
         Ok(RecordsWriter {
             path: path.to_path_buf(),
             file,
@@ -149,7 +150,11 @@ impl RecordsWriter {
 
     /// Sets how the form of a column follows its values.
     pub(crate) fn choose_forms(&mut self, column: usize, choice: Choice) {
-        self.choices[column] = Some(choice);
+        for (leaf, chosen) in self.choices.iter_mut().enumerate() {
+            if self.writer.schema_descr().get_column_root_idx(leaf) == column {
+                *chosen = Some(choice);
+            }
+        }
     }
 
     /// Writes a row group: one array for each field of the schema, all of one length.
@@ -173,7 +178,7 @@ impl RecordsWriter {
         let mut leaf = 0;
         let mut twins = Twins::default();
         let mut group = self.writer.next_row_group()?;
-        for (index, (field, column)) in self.schema.fields().iter().zip(columns).enumerate() {
+        for (field, column) in self.schema.fields().iter().zip(columns) {
             let is_by_hand = is_packed_by_hand(field.data_type());
             if twins.is_one(column, leaf, &self.leaves[leaf], &self.properties) {
                 group.append_column(&Bytes::new(), placeholder(&self.leaves[leaf], column.records())?.closed())?;
@@ -181,15 +186,22 @@ impl RecordsWriter {
                 continue;
             }
             match column {
+                Column::New(column) if is_attribute_list(field.data_type()) => {
+                    let choices = &mut self.choices[leaf..];
+                    for chunk in self.packer.pack_list(column, &self.leaves[leaf..], &self.properties, choices)? {
+                        group.append_column(&chunk.bytes, chunk.closed())?;
+                        leaf += 1;
+                    }
+                }
                 Column::New(column) if is_by_hand => {
-                    let choice = self.choices[index].as_mut();
+                    let choice = self.choices[leaf].as_mut();
                     let chunk = self.packer.pack(column, &self.leaves[leaf], &self.properties, choice)?;
                     group.append_column(&chunk.bytes, chunk.closed())?;
                     leaf += 1;
                 }
                 Column::Sparse(values, present) => {
                     let column = spread(values, present);
-                    let choice = self.choices[index].as_mut();
+                    let choice = self.choices[leaf].as_mut();
                     let chunk = self.packer.pack(&column, &self.leaves[leaf], &self.properties, choice)?;
                     group.append_column(&chunk.bytes, chunk.closed())?;
                     leaf += 1;

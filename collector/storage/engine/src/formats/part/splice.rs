@@ -42,8 +42,14 @@ pub(crate) struct SplicedGroup {
 const TIME: usize = 0;
 const STREAM: usize = 2;
 /// The sections of an index that a row group keeps as they are.
-const COPIED: [Section; 5] =
-    [Section::MessageWordSet, Section::ValueWordSet, Section::Letters, Section::ValueLetters, Section::FieldDirectory];
+const COPIED: [Section; 6] = [
+    Section::MessageWordSet,
+    Section::ValueWordSet,
+    Section::Letters,
+    Section::ValueLetters,
+    Section::FieldDirectory,
+    Section::AttributeDirectory,
+];
 
 /// Renumbers a row group, opened as `batch`, for the part that is being written, given that part's typed columns and
 /// the new number of each shape. `None` when the row group must be repacked: a value moves between columns, a field of

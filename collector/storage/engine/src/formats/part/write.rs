@@ -5,6 +5,7 @@ use crate::formats::batch::{Batch, KeyCounts, frequent};
 use crate::formats::layout::Layout;
 use crate::formats::name_set::NameSet;
 use crate::formats::overhang::Overhang;
+use crate::formats::part::attribute_directory;
 use crate::formats::part::clustering::{FieldClasses, RecordSample, sampled, sort_by_service};
 use crate::formats::part::column_characters::ColumnCharacters;
 use crate::formats::part::error::PartError;
@@ -501,6 +502,9 @@ impl<'a> PartWriter<'a> {
             };
             self.rollups.add(&counted, streams);
             self.index.add(Section::Inventory, number, &Inventory::new(&counted, other_paths).encode())?;
+            if let Some(directory) = attribute_directory::encode(&RestColumn::new(&**rest), rest.len()) {
+                self.index.add(Section::AttributeDirectory, number, &packed(&directory, self.zstd_level))?;
+            }
         }
         if let Some(summaries) = &mut self.summaries {
             summaries.add(

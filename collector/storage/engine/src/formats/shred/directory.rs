@@ -44,7 +44,7 @@ struct ListedPath {
 
 /// Collects the runs of a row group.
 #[derive(Debug, Default)]
-pub(super) struct DirectoryWriter {
+pub(crate) struct DirectoryWriter {
     numbers: HashMap<Box<str>, u16, TextHash>,
     /// By the number of the path; `None` once they are too many.
     runs: Vec<Option<Vec<FieldRun>>>,
@@ -52,7 +52,7 @@ pub(super) struct DirectoryWriter {
 
 /// A path of a line, and the column of its value.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct LineField {
+pub(crate) struct LineField {
     path: u16,
     column: Option<u8>,
 }
@@ -105,7 +105,7 @@ impl FieldDirectory {
 
 impl DirectoryWriter {
     /// Numbers a path; `None` when there are too many.
-    pub(super) fn field(&mut self, path: &str, column: Option<u8>) -> Option<LineField> {
+    pub(crate) fn field(&mut self, path: &str, column: Option<u8>) -> Option<LineField> {
         if let Some(number) = self.numbers.get(path) {
             return Some(LineField { path: *number, column });
         }
@@ -119,7 +119,7 @@ impl DirectoryWriter {
     }
 
     /// Notes the fields of a line. Rows must ascend.
-    pub(super) fn add_line(&mut self, row: usize, fields: &[LineField]) {
+    pub(crate) fn add_line(&mut self, row: usize, fields: &[LineField]) {
         let row = u32::try_from(row).expect("a row group has fewer than 2^32 records");
         for field in fields {
             let listed = &mut self.runs[usize::from(field.path)];
@@ -136,7 +136,7 @@ impl DirectoryWriter {
     }
 
     /// Encodes the paths with the fewest runs, as many as `records` justify. `None` if there are none.
-    pub(super) fn encode(&self, keys: &[BodyKey], records: usize) -> Option<Vec<u8>> {
+    pub(crate) fn encode(&self, keys: &[BodyKey], records: usize) -> Option<Vec<u8>> {
         let all = self.numbers.iter();
         let mut paths: Vec<_> =
             all.filter_map(|(name, number)| Some((name, self.runs[usize::from(*number)].as_ref()?))).collect();

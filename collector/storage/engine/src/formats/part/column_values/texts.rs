@@ -277,7 +277,7 @@ pub(super) fn value_starts(page: &[u8], count: usize) -> Result<Vec<usize>, Unfa
 #[derive(Debug)]
 pub(super) struct DictionaryTexts<'a> {
     pub(super) bytes: &'a [u8],
-    pub(super) starts: Vec<usize>,
+    pub(super) starts: &'a [usize],
 }
 
 impl<'a> DictionaryTexts<'a> {
