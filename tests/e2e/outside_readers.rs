@@ -18,6 +18,9 @@ const WORD: &str = "timeout";
 /// Records of each request: enough that a key which one of them has is rare, that columns have several pages, and that strings
 /// which all differ are stored one by one.
 const RECORDS: i64 = 4_500;
+/// The records from this one on have lists, which get no column. That gives `rest` several pages, the first nearly empty.
+const FIRST_WITH_LISTS: i64 = 2_000;
+const LIST_KEYS: [&str; 3] = ["rare.x", "rare.y", "rare.z"];
 
 fn string(text: &str) -> Value {
     json!({ "stringValue": text })
@@ -50,6 +53,10 @@ fn own_attributes(request: i64, number: i64) -> Vec<Value> {
         attributes.push(attribute("rare.number", json!({ "intValue": "-5" })));
         attributes
             .push(attribute("rare.list", json!({ "arrayValue": { "values": [string("a"), { "intValue": "1" }] } })));
+    }
+    if number >= FIRST_WITH_LISTS {
+        let list = json!({ "arrayValue": { "values": [{ "intValue": number.to_string() }] } });
+        attributes.extend(LIST_KEYS.map(|key| attribute(key, list.clone())));
     }
     attributes
 }
@@ -185,11 +192,14 @@ fn other_programs_read_several_parts_together_and_count_the_same() {
         let texts = theirs["texts_took"].as_array().unwrap();
         assert!(texts.len() == usize::try_from(RECORDS).unwrap() && texts[0] == "0 ms", "{reader}: {texts:?}");
         let rare = |key: &str, kind: u8, bits: u64, text: &str| json!([key, kind, bits, text]);
-        let of_one = [
+        let mut of_one = vec![
             rare("rare.list", 6, 0, r#"["a",1]"#),
             rare("rare.number", 3, 5_u64.wrapping_neg(), ""),
             rare("rare.text", 1, 0, "only once"),
         ];
+        for key in LIST_KEYS {
+            of_one.extend((FIRST_WITH_LISTS..RECORDS).map(|number| rare(key, 6, 0, &format!("[{number}]"))));
+        }
         let want: Vec<Value> = of_one.iter().flat_map(|entry| std::iter::repeat_n(entry.clone(), 3)).collect();
         assert_eq!(theirs["rest"], json!(want), "{reader}");
         assert_eq!(theirs["trace_ids"], json!(3 * RECORDS / 2), "{reader}");

@@ -97,6 +97,7 @@ pub(crate) const COUNTS_MEMORY_PER_BYTE: u64 = 4;
 /// A row group is opened for only some streams or fields if they have at most one in this many of its records. Picking a record takes
 /// about this many times as long as decoding one among all.
 pub(crate) const NARROWED_SHARE: usize = 5;
+const _: () = assert!(NARROWED_SHARE >= engine::limits::LOCATED_ATTRIBUTE_SHARE);
 /// If at most one in this many records has the fields that a filter needs, their streams are not consulted.
 pub(crate) const VERY_FEW_SHARE: usize = 12;
 /// A sample ends when its records come from this many row groups. Reading a record from another one takes milliseconds.

@@ -71,7 +71,13 @@ pub(crate) const RECORDS_PER_FIELD_RUN_MIN: usize = 3;
 /// A row group has a directory of its rare attributes if there is one for this many records. Fewer keys are quick to read.
 pub(crate) const DIRECTORY_RECORDS_PER_ENTRY_MAX: usize = 4;
 /// The directory locates an attribute that at most one in this many records has. A query opens no more on their own.
-pub(crate) const LOCATED_ATTRIBUTE_SHARE: usize = 5;
+pub const LOCATED_ATTRIBUTE_SHARE: usize = 5;
+/// The directory leaves out an attribute with a longer key, which a sender can make as long as a record.
+pub(crate) const LISTED_KEY_BYTES_MAX: usize = 256;
+/// A batch reads the entries of this many keys one by one, and then the whole list. Each read unpacks the keys again.
+pub(crate) const KEY_READS_MAX: usize = 3;
+/// A longer key is compared with each entry. A search for its bytes could match at every short key, each time at its full length.
+pub(crate) const SEARCHED_KEY_BYTES_MAX: usize = 64;
 /// A page of the list column has at least this many entries on average, unless it is the only one.
 pub(crate) const LIST_PAGE_ENTRIES: usize = 2_048;
 /// In a clustered row group, the records with a rare attribute are made adjacent if they are at least this many.

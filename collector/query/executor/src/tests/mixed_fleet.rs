@@ -51,6 +51,8 @@ const SYNTAXES: [Syntax; 4] = [Syntax::Json, Syntax::NestedJson, Syntax::Logfmt,
 struct Fleet {
     chance: Chance,
     syntax: Syntax,
+    /// The first key of a record determines the second one.
+    has_event_kinds: bool,
     store: RecordStore,
     records: Vec<Record>,
     position: u64,
@@ -65,7 +67,7 @@ impl Fleet {
         let settings = PartSettings { group_records, ..PartSettings::SEALED };
         let store =
             RecordStore::open_with(Signal::Logs, Arc::new(FaultyDisk::new(1)), "/logs".as_ref(), settings).unwrap();
-        Fleet { chance: Chance::new(seed), syntax, store, records: Vec::new(), position: 0 }
+        Fleet { chance: Chance::new(seed), syntax, has_event_kinds: false, store, records: Vec::new(), position: 0 }
     }
 
     fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
@@ -79,7 +81,10 @@ impl Fleet {
     /// A record with two fields of its service. Sometimes both have the same key.
     fn record(&mut self, sequence: u64) -> Record {
         let service = self.chance.number() % SERVICES;
-        let fields = [(); 2].map(|()| (self.key(service), self.pick(&VALUES)));
+        let mut fields = [(); 2].map(|()| (self.key(service), self.pick(&VALUES)));
+        if self.has_event_kinds {
+            fields[1].0 = format!("{}_detail", fields[0].0);
+        }
         let members = fields.each_ref().map(|(key, value)| format!("\"{key}\":{value}")).join(",");
         let mut record = match self.syntax {
             Syntax::Json => record(&format!(r#"{{"msg":"done",{members}}}"#)),
@@ -278,7 +283,7 @@ proptest! {
 fn the_index_finds_the_records_with_a_rare_attribute() {
     // Sealed, merged into a stripe, and merged by copying row groups.
     for (parts, count) in [(1, 1_600), (8, 200), (8, 800)] {
-        let mut fleet = Fleet::with_row_groups(7, Syntax::Attributes, 200);
+        let mut fleet = Fleet { has_event_kinds: true, ..Fleet::with_row_groups(7, Syntax::Attributes, 200) };
         fleet.add_parts(parts, count);
         let dataset = fleet.dataset();
         let groups = dataset.snapshot.parts()[0].part().groups().unwrap();

@@ -16,6 +16,7 @@ mod spellings;
 mod strings;
 pub(crate) mod typed;
 
+use crate::limits::SEARCHED_KEY_BYTES_MAX;
 use arrow_array::{Array, BooleanArray, Float64Array, Int64Array, ListArray, StringArray, StructArray};
 use arrow_array::{UInt8Array, UInt64Array};
 use arrow_schema::{DataType, Field, Fields};
@@ -154,8 +155,8 @@ impl<'a> RestColumn<'a> {
             for entry in entries {
                 add(entry);
             }
-        } else if key.is_empty() {
-            for entry in entries.filter(|entry| self.key(*entry).is_empty()) {
+        } else if key.is_empty() || key.len() > SEARCHED_KEY_BYTES_MAX {
+            for entry in entries.filter(|entry| self.key(*entry) == key) {
                 add(entry);
             }
         } else {

@@ -151,6 +151,8 @@ struct LoadedColumns {
 #[derive(Debug)]
 struct KeyEntries {
     key: Box<str>,
+    /// False when the index shows that the key has no entries, so that nothing was read.
+    is_present: bool,
     /// `None` when the whole column must be read.
     column: Option<ArrayRef>,
 }

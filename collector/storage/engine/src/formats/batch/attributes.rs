@@ -2,6 +2,7 @@
 
 use super::{Batch, Columns, KeyEntries};
 use crate::formats::attributes::{AttributeColumn, IN_REST, RestColumn, Strings, downcast};
+use crate::limits::KEY_READS_MAX;
 use arrow_array::BinaryArray;
 use model::{Attributes, ValueKind};
 
@@ -49,9 +50,15 @@ impl Batch {
         if self.has_read(self.attribute_layout().rest) {
             return self.rest();
         }
+        let mut read_count = 0;
         for slot in &stored.key_entries {
-            let entries =
-                slot.get_or_init(|| KeyEntries { key: key.into(), column: stored.group.entries_with_key(key) });
+            let entries = slot.get_or_init(|| {
+                let is_present = stored.group.may_have_in_list(key);
+                let is_read_alone = !is_present || read_count < KEY_READS_MAX;
+                let column = if is_read_alone { stored.group.entries_with_key(key) } else { None };
+                KeyEntries { key: key.into(), is_present, column }
+            });
+            read_count += usize::from(entries.is_present);
             if *entries.key == *key {
                 let Some(column) = &entries.column else { break };
                 return RestColumn::with_only_key(column, &entries.key);

@@ -275,7 +275,7 @@ impl Usage {
 
     /// Whether these are long strings, such as stack traces, that come to a byte for each of `records`.
     ///
-    /// In the list, a query for any rare attribute would unpack them, and a search in them would unpack all rare attributes.
+    /// In the list, they would share their pages and their dictionary with all rare attributes.
     fn is_bulky(self, records: usize) -> bool {
         self.text_bytes >= records.max(BULKY_ATTRIBUTE_BYTES_MIN) && self.text_bytes >= self.count * LONG_TEXT_BYTES_MIN
     }

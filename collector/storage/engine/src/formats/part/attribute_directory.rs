@@ -8,7 +8,7 @@
 use crate::formats::attributes::RestColumn;
 use crate::formats::shred::{DirectoryWriter, LineField};
 use crate::formats::text_numbers::TextNumbers;
-use crate::limits::{DIRECTORY_RECORDS_PER_ENTRY_MAX, LOCATED_ATTRIBUTE_SHARE};
+use crate::limits::{DIRECTORY_RECORDS_PER_ENTRY_MAX, LISTED_KEY_BYTES_MAX, LOCATED_ATTRIBUTE_SHARE};
 
 /// Encodes the directory of a row group with this many records; `None` if it needs none.
 pub(super) fn encode(rest: &RestColumn<'_>, records: usize) -> Option<Vec<u8>> {
@@ -23,7 +23,8 @@ pub(super) fn encode(rest: &RestColumn<'_>, records: usize) -> Option<Vec<u8>> {
         let key = rest.key(entry);
         let (number, is_new) = numbers.number(key.as_bytes());
         if is_new {
-            keys.push(ListedKey { field: writer.field(key, None), count: 0 });
+            let field = if key.len() <= LISTED_KEY_BYTES_MAX { writer.field(key, None) } else { None };
+            keys.push(ListedKey { field, count: 0 });
         }
         keys[number as usize].count += 1;
         entry_keys.push(number);
@@ -47,3 +48,6 @@ struct ListedKey {
     field: Option<LineField>,
     count: usize,
 }
+
+#[cfg(test)]
+mod tests;

@@ -135,6 +135,10 @@ impl PackedPage {
         self.values == 0 && self.unpacked_bytes == 0
     }
 
+    pub(crate) fn unpacked_bytes(&self) -> usize {
+        self.unpacked_bytes
+    }
+
     /// Unpacks the page. `chunk` is the chunk that it was found in.
     pub(crate) fn unpack(&self, chunk: &[u8]) -> Result<Vec<u8>, Unfamiliar> {
         let packed = chunk.get(self.range.clone()).ok_or(Unfamiliar)?;

@@ -156,8 +156,12 @@ impl StoredGroup {
 
     /// False when none of its records has this attribute itself, nor a map or list that the key leads into.
     pub fn may_have_attribute(&self, key: &str) -> bool {
-        self.has_typed_values(key)
-            || self.with_inventory(|inventory| inventory.attributes.may_have(key)).unwrap_or(true)
+        self.has_typed_values(key) || self.may_have_in_list(key)
+    }
+
+    /// Like [`StoredGroup::may_have_attribute`], for only the attributes without a column.
+    pub(crate) fn may_have_in_list(&self, key: &str) -> bool {
+        self.with_inventory(|inventory| inventory.attributes.may_have(key)).unwrap_or(true)
     }
 
     /// The only records of the whole row group for which [`StoredGroup::may_have_attribute`] may hold. Where the directory does
@@ -196,7 +200,7 @@ impl StoredGroup {
     /// `None` when the key may lead into a map or list, and after an error, which reading the whole column will report.
     pub(crate) fn entries_with_key(&self, key: &str) -> Option<ArrayRef> {
         let index = self.layout.attribute_layout().rest;
-        if self.with_inventory(|inventory| inventory.attributes.may_have(key)) == Some(false) {
+        if !self.may_have_in_list(key) {
             return Some(self.blank(index));
         }
         if self.may_have_container_of(key) {

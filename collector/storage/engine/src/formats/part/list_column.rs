@@ -13,7 +13,7 @@ use crate::formats::part::chunk_pages::{ChunkFormat, PackedPage, PageKind};
 use crate::formats::part::column_values::{Dictionary, EqualTexts, Gather, PageValues, Rows, gather};
 use crate::formats::part::packed_numbers::read_levels;
 use crate::formats::part::thrift::Unfamiliar;
-use crate::limits::ENTRIES_PER_RECORD_MAX;
+use crate::limits::{ENTRIES_PER_RECORD_MAX, PAGE_BYTES_MAX};
 use arrow_array::cast::AsArray;
 use arrow_array::types::UInt8Type;
 use arrow_array::{ArrayRef, ListArray, StringArray, StructArray, UInt64Array, new_empty_array};
@@ -66,21 +66,20 @@ impl ListColumn<'_> {
         }
         let key_column = match key {
             Some(key) => Arc::new(StringArray::new_repeated(key, count)),
-            None => selection.decode(keys, key_field.data_type(), |page| Ok(page.keys.clone()))?,
+            None => selection.decode_with(keys, key_field.data_type(), |page| Ok(page.keys.clone()))?,
         };
-        let decode = |leaf: &Leaf<'_>, data_type| selection.decode(leaf, data_type, |page| leaf.unpack(page.number));
-        let kind_column = decode(kinds, kind_field.data_type())?;
+        let kind_column = selection.decode(kinds, kind_field.data_type())?;
         // The values of one key are mostly all numbers, or all texts.
         let kind_bytes = kind_column.as_primitive_opt::<UInt8Type>().ok_or(Unfamiliar)?.values();
         let bits_column = if key.is_some() && !kind_bytes.iter().any(|kind| has_bits(*kind)) {
             Arc::new(UInt64Array::from(vec![0; count]))
         } else {
-            decode(bits, bits_field.data_type())?
+            selection.decode(bits, bits_field.data_type())?
         };
         let text_column = if key.is_some() && kind_bytes.iter().all(|kind| has_bits(*kind)) {
             Arc::new(StringArray::new(OffsetBuffer::new_zeroed(count), Buffer::default(), None))
         } else {
-            decode(texts, text_field.data_type())?
+            selection.decode(texts, text_field.data_type())?
         };
         let columns = vec![key_column, kind_column, bits_column, text_column];
         let entries = StructArray::try_new(fields.clone(), columns, None).map_err(|_| Unfamiliar)?;
@@ -215,8 +214,13 @@ impl Selection {
         entries
     }
 
+    /// Unpacks and decodes the wanted entries of a leaf.
+    fn decode(&self, leaf: &Leaf<'_>, data_type: &DataType) -> Result<ArrayRef, Unfamiliar> {
+        self.decode_with(leaf, data_type, |page| leaf.unpack(page.number))
+    }
+
     /// Decodes the wanted entries of a leaf, whose pages `unpack` returns.
-    fn decode(
+    fn decode_with(
         &self,
         leaf: &Leaf<'_>,
         data_type: &DataType,
@@ -276,7 +280,9 @@ impl<'a> Leaf<'a> {
         let mut leaf = Leaf { chunk, physical: format.physical, dictionary: None, pages: Vec::new() };
         let mut pages = format.pages(chunk)?;
         let mut level_count = 0_usize;
+        let mut unpacked_bytes = 0_usize;
         while let Some(page) = pages.next()? {
+            unpacked_bytes = unpacked_bytes.saturating_add(page.unpacked_bytes());
             if page.kind == PageKind::Data {
                 level_count = level_count.saturating_add(page.values);
                 leaf.pages.push(page);
@@ -288,7 +294,9 @@ impl<'a> Leaf<'a> {
         }
         // Each record has at least one level, and more only for its entries, whose number is limited.
         let is_plausible = level_count <= records.saturating_mul(ENTRIES_PER_RECORD_MAX);
-        if leaf.pages.is_empty() || !is_plausible || i32::try_from(level_count).is_err() {
+        // All pages of the keys are held at once.
+        let fits = unpacked_bytes <= PAGE_BYTES_MAX;
+        if leaf.pages.is_empty() || !fits || !is_plausible || i32::try_from(level_count).is_err() {
             return Err(Unfamiliar);
         }
         Ok(leaf)

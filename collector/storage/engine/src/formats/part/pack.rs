@@ -41,7 +41,7 @@ use std::ops::Range;
 use values::{Kind, Numbers, Values};
 use zstd::bulk::Compressor;
 
-/// A page is cut at this many bytes, which messages reach at 4 KiB on average. After a cut page, a record's page cannot
+/// A page outside a list is cut at this many bytes, which messages reach at 4 KiB on average. After a cut page, a record's page cannot
 /// be computed from its number.
 pub(crate) const PAGE_BYTES: usize = 4 << 20;
 
