@@ -305,7 +305,7 @@ impl Worker<'_> {
         held: &mut HeldMemory<'_>,
     ) -> Result<(), Stop> {
         let Worker { compiled, sources, guard, .. } = *self;
-        while let Some(next) = plan.next_slice(accumulator.floor(), guard)? {
+        while let Some(next) = plan.next_slice(accumulator, guard)? {
             guard.check()?;
             held.read_from(next.source);
             let mask = compiled.matches(next.slice(), next.candidates, guard)?;

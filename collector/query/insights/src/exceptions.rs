@@ -145,7 +145,8 @@ pub fn scan_exceptions(
     };
     let conditions: Vec<Filter> = logged.into_iter().chain(service.map(crate::service_filter)).collect();
     let filter = if conditions.is_empty() { Filter::All } else { Filter::And(conditions) };
-    scan_all(snapshot, &filter, range, guard, || Ok(Reader::new(noted, snapshot.application_packages().clone())))
+    let packages = snapshot.application_packages();
+    scan_all(snapshot, &filter, range, guard, || Ok(Reader::new(snapshot.signal(), noted, packages.clone())))
 }
 
 /// Builds the groups of `range` from scans that together cover the snapshots from `start` to the end of the range.

@@ -2,6 +2,7 @@
 
 use super::HeldMemory;
 use basics::Timestamp;
+use engine::StoredGroup;
 use filter::{QueryGuard, RowBitmap, Slice, Stop};
 use model::{CollectorId, RecordPosition};
 use record_store::{CheckedColumns, UnreadableColumn};
@@ -13,6 +14,12 @@ pub trait Accumulator {
     /// An [`UnreadableColumn`] is passed on with `?`. The scan then marks its result as incomplete, and continues with the next
     /// row group.
     fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop>;
+
+    /// The only rows of a row group that it has a use for, ascending; `None` for all, and after an error. If they are few, the
+    /// scan decodes only these.
+    fn wanted_rows(&self, _group: &StoredGroup) -> Option<Vec<usize>> {
+        None
+    }
 
     /// Records that are not newer than this need not be read.
     fn floor(&self) -> Option<RecordPosition> {

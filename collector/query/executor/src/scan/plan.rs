@@ -11,8 +11,9 @@
 //! The row groups of a clustered part overlap too much to stay open together. So each is read to its end once it is opened.
 //!
 //! Where a filter needs a rare field, or leaves few streams of a row group, only those records are opened. They are neighbours, so
-//! most pages stay packed.
+//! most pages stay packed. An accumulator may also name the few records that it wants.
 
+use super::accumulator::Accumulator;
 use super::fetched::NewPage;
 use super::sources::Sources;
 use crate::limits::{NARROWED_SHARE, VERY_FEW_SHARE, WORK_PER_GROUP};
@@ -278,13 +279,14 @@ impl<'s> ReadPlan<'s> {
         self.has_passed_over || !self.unread.is_empty()
     }
 
-    /// The slice with the newest unread record. Records not newer than `floor` are skipped; `None` when no others are
-    /// left.
+    /// The slice with the newest unread record. Records not newer than the accumulator's floor are skipped; `None` when no
+    /// others are left.
     pub(crate) fn next_slice(
         &mut self,
-        floor: Option<RecordPosition>,
+        accumulator: &dyn Accumulator,
         guard: &QueryGuard,
     ) -> Result<Option<NextSlice>, Stop> {
+        let floor = accumulator.floor();
         loop {
             let Some(unread) = self.unread.peek() else { return Ok(None) };
             if floor.is_some_and(|floor| unread.newest <= floor) {
@@ -302,7 +304,7 @@ impl<'s> ReadPlan<'s> {
             }
             if unread.is_closed {
                 let source = unread.source;
-                let only = self.possible_rows(source, guard)?;
+                let only = self.possible_rows(source, accumulator, guard)?;
                 if only.as_ref().is_some_and(|rows| rows.is_empty()) {
                     self.rule_out(guard)?;
                     continue;
@@ -344,12 +346,22 @@ impl<'s> ReadPlan<'s> {
         Ok(())
     }
 
-    /// The records of a row group whose fields or streams may match, if they are few.
-    fn possible_rows(&self, source: usize, guard: &QueryGuard) -> Result<Option<Arc<[usize]>>, Stop> {
+    /// The records of a row group that the accumulator wants, or whose fields or streams may match, if they are few.
+    fn possible_rows(
+        &self,
+        source: usize,
+        accumulator: &dyn Accumulator,
+        guard: &QueryGuard,
+    ) -> Result<Option<Arc<[usize]>>, Stop> {
         if !self.sources.may_narrow() {
             return Ok(None);
         }
         let Some(group) = self.sources.group(source) else { return Ok(None) };
+        if let Some(wanted) = accumulator.wanted_rows(group)
+            && wanted.len() * NARROWED_SHARE <= group.records()
+        {
+            return Ok(Some(wanted.into()));
+        }
         let mut rows = self.compiled.possible_rows(group);
         // Reading the streams takes longer than picking a few records too many.
         let are_very_few = rows.as_ref().is_some_and(|rows| rows.count_set_bits() * VERY_FEW_SHARE <= rows.len());

@@ -53,6 +53,8 @@ const GO_PACKAGES: &str = "runtime internal net reflect sync syscall os io bufio
     bytes sort slices maps regexp time testing text html log fmt math";
 /// Lines of a stack trace that are read.
 const LINES_MAX: usize = 2_000;
+/// Without any of these texts, [`innermost_first`] leaves the lines of a stack trace as they are.
+const REORDERING_TEXTS: [&str; 4] = [jvm::CAUSED_BY, "panic(", "Suppressed: ", "File \""];
 
 /// A place in the source code.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -133,9 +135,19 @@ struct StackLine<'a> {
 ///
 /// The frames of the root cause come first, so its wrappers matter only if it was thrown in a library's own thread.
 pub(super) fn innermost<'a>(stack: &'a str, packages: &[Box<str>]) -> Option<Frame<&'a str>> {
+    if REORDERING_TEXTS.iter().any(|text| stack.contains(text)) {
+        best_frame(innermost_first(stack), packages)
+    } else {
+        // The lines after the application's first frame are not even split.
+        best_frame(stack_lines(stack), packages)
+    }
+}
+
+/// The first of the frames with the most telling origin.
+fn best_frame<'a>(lines: impl Iterator<Item = StackLine<'a>>, packages: &[Box<str>]) -> Option<Frame<&'a str>> {
     let wanted = if packages.is_empty() { Origin::Unknown } else { Origin::Named };
     let mut best: Option<(Origin, Frame<&str>)> = None;
-    for StackLine { index, text, previous } in innermost_first(stack) {
+    for StackLine { index, text, previous } in lines {
         let Some(((function, file, line), _)) = position_in(text, previous) else { continue };
         if jvm::is_generated(function) {
             continue;
@@ -152,17 +164,25 @@ pub(super) fn innermost<'a>(stack: &'a str, packages: &[Box<str>]) -> Option<Fra
     best.map(|(_, frame)| frame)
 }
 
+/// The lines of a stack trace as they are printed.
+fn stack_lines(stack: &str) -> impl Iterator<Item = StackLine<'_>> {
+    let mut previous = "";
+    stack.lines().take(LINES_MAX).enumerate().map(move |(index, text)| {
+        let line = StackLine { index, text, previous };
+        previous = text;
+        line
+    })
+}
+
 /// Orders the lines of a stack trace from the place of the first throw outwards. It leaves out suppressed exceptions.
 fn innermost_first(stack: &str) -> impl Iterator<Item = StackLine<'_>> {
     let mut python_frames = Vec::new();
     let mut wrappers: Vec<Vec<StackLine<'_>>> = Vec::new();
     let mut current = Vec::new();
     let mut is_suppressed = false;
-    let mut previous = "";
-    for (index, text) in stack.lines().take(LINES_MAX).enumerate() {
-        let line = StackLine { index, text, previous };
+    for line in stack_lines(stack) {
+        let text = line.text;
         let trimmed = text.trim();
-        previous = text;
         // A recovered panic of Go begins with the frames of its handler.
         if text.starts_with(jvm::CAUSED_BY) || text.starts_with("panic(") {
             wrappers.push(std::mem::take(&mut current));
@@ -199,7 +219,17 @@ pub(super) fn frame_keys(stack: &str) -> impl Iterator<Item = u64> {
 
 /// The lines that tell stack traces with different frames apart. The others have messages and arguments.
 pub(super) fn frame_lines(stack: &str) -> impl Iterator<Item = &str> {
-    stack.lines().filter(|line| line.starts_with([' ', '\t']) || line.starts_with("at ") || line.contains(":in "))
+    stack.lines().filter(|line| is_frame_line(line))
+}
+
+/// A stack trace from the first of its [`frame_lines`] on.
+pub(super) fn without_headline(stack: &str) -> &str {
+    let headline = stack.split_inclusive('\n').take_while(|line| !is_frame_line(line));
+    &stack[headline.map(str::len).sum()..]
+}
+
+fn is_frame_line(line: &str) -> bool {
+    line.starts_with([' ', '\t']) || line.starts_with("at ") || line.contains(":in ")
 }
 
 /// How a stack trace prints a frame.

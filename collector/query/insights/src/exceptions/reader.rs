@@ -1,17 +1,18 @@
 //! Reads the exceptions of log records and span events, and sorts them into groups.
 
 use super::ExceptionExample;
-use super::frames::{Frame, frame_keys, frame_lines, innermost};
+use super::frames::{Frame, frame_keys, frame_lines, innermost, without_headline};
 use super::jvm::{causes, root_cause};
 use super::short_type;
 use crate::text_attributes::TextAttributes;
 use crate::trace_key::trace_key;
 use crate::versions::VERSION_FIELD;
 use basics::{TextHash, Timestamp};
+use engine::StoredGroup;
 use executor::QueryGuard;
 use executor::scanning::{Accumulator, ENTRY_BYTES, HeldMemory, Matches, ParallelAccumulator, Stop};
-use model::{AddedAttribute, Level, ServiceId, Severity, Signal, SpanStatus, TraceId, json};
-use record_store::CheckedColumns;
+use model::{AddedAttribute, AddedAttributes, Level, ServiceId, Severity, Signal, SpanStatus, TraceId, json};
+use record_store::{CheckedColumns, RecordColumns};
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::hash::{BuildHasher, Hash, Hasher};
@@ -59,7 +60,8 @@ pub(super) struct Tally {
     pub(super) frame: Option<Frame>,
     /// The [`Frame::key`] of each frame in any of its stack traces.
     frame_keys: HashSet<u64, TextHash>,
-    /// A hash of each stack trace whose frames were added, which is quicker to compute than they are.
+    /// Two hashes of each stack trace whose frames were added, which are quicker to compute than the frames: of its text without
+    /// the headline, and of only the lines with frames.
     known_stacks: HashSet<u64, TextHash>,
     pub(super) reports: Vec<Report>,
     /// Each with the times of its first and its last report.
@@ -128,6 +130,10 @@ impl Tally {
     }
 
     fn add_frames(&mut self, stack: &str, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
+        let text_hash = self.known_stacks.hasher().hash_one(without_headline(stack));
+        if self.known_stacks.contains(&text_hash) {
+            return Ok(());
+        }
         let mut hasher = self.known_stacks.hasher().build_hasher();
         for line in frame_lines(stack) {
             line.hash(&mut hasher);
@@ -135,9 +141,10 @@ impl Tally {
         if stack.is_empty() || !self.known_stacks.insert(hasher.finish()) {
             return Ok(());
         }
+        self.known_stacks.insert(text_hash);
         let known = self.frame_keys.len();
         self.frame_keys.extend(frame_keys(stack));
-        held.take((1 + self.frame_keys.len() - known) as u64 * HASH_BYTES)
+        held.take((2 + self.frame_keys.len() - known) as u64 * HASH_BYTES)
     }
 }
 
@@ -166,6 +173,7 @@ pub struct ExceptionReports(pub(super) HashMap<u64, Tally, TextHash>);
 
 /// The groups that one worker has read, by their ids.
 pub(super) struct Reader {
+    signal: Signal,
     groups: HashMap<u64, Tally, TextHash>,
     splitter: Splitter,
     noted: GroupNotes,
@@ -181,6 +189,14 @@ impl ParallelAccumulator for Reader {
 }
 
 impl Accumulator for Reader {
+    /// Few records have an exception, and decoding the times and ids of all would take most of the time.
+    fn wanted_rows(&self, group: &StoredGroup) -> Option<Vec<usize>> {
+        match self.signal {
+            Signal::Logs => logs_with_exceptions(group),
+            Signal::Spans => spans_with_events(group),
+        }
+    }
+
     fn add(&mut self, matches: &Matches<'_>, held: &mut HeldMemory<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let columns = matches.columns();
         let events = columns.spans().map(|spans| spans.added(AddedAttribute::Events)).transpose()?;
@@ -194,8 +210,7 @@ impl Accumulator for Reader {
         if rows.is_empty() {
             return Ok(());
         }
-        // Few row groups need these.
-        let times = columns.times()?;
+        // Few row groups need this.
         let streams = columns.stream_indexes()?;
         // A sender repeats its exceptions, and each distinct one is parsed once.
         let mut alike = Alike::default();
@@ -212,7 +227,11 @@ impl Accumulator for Reader {
                 if count * ALIKE_BYTES > memory.bytes() {
                     memory.absorb(guard.reserve(ALIKE_STEP * ALIKE_BYTES)?);
                 }
-                alike.entry((streams[row], texts)).or_default().push((time.unwrap_or(times[row]), row));
+                let time = match time {
+                    Some(time) => time,
+                    None => columns.times()?[row],
+                };
+                alike.entry((streams[row], texts)).or_default().push((time, row));
             }
         }
         // The newest first, so that examples are seldom replaced.
@@ -228,8 +247,8 @@ impl Accumulator for Reader {
 }
 
 impl Reader {
-    pub(super) fn new(noted: GroupNotes, application_packages: Arc<[Box<str>]>) -> Reader {
-        Reader { groups: HashMap::default(), splitter: Splitter::default(), noted, application_packages }
+    pub(super) fn new(signal: Signal, noted: GroupNotes, application_packages: Arc<[Box<str>]>) -> Reader {
+        Reader { signal, groups: HashMap::default(), splitter: Splitter::default(), noted, application_packages }
     }
 
     /// Adds the reports of one sender with equal texts, each with its time and its row.
@@ -324,6 +343,20 @@ impl Reader {
         }
         Ok(())
     }
+}
+
+/// The log records of a row group that may have a type or a stack trace; `None` if it does not tell.
+fn logs_with_exceptions(group: &StoredGroup) -> Option<Vec<usize>> {
+    let with_type = group.rows_with_any_attribute(KEYS[0])?;
+    let with_stack = group.rows_with_any_attribute(KEYS[2])?;
+    Some((&with_type | &with_stack).set_indices().collect())
+}
+
+/// The spans of a row group that have events; `None` if that cannot be read.
+fn spans_with_events(group: &StoredGroup) -> Option<Vec<usize>> {
+    let batch = group.clone().open();
+    let sets = RecordColumns::from_batch(&batch).checked().spans()?.added_sets().ok()?;
+    Some((0..sets.len()).filter(|row| AddedAttributes(sets[*row]).has(AddedAttribute::Events)).collect())
 }
 
 /// Copies one report as the example of its group.

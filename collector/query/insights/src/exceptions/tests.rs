@@ -157,3 +157,61 @@ fn a_root_cause_from_the_thread_of_a_library_belongs_to_the_caller_that_waited()
         assert_eq!(reports.titles(packages), ["Refused in shop.Cart.pay (Cart.java)"]);
     }
 }
+
+/// Stores records in a part with row groups of 200.
+fn seal(signal: Signal, records: Vec<record_store::NewRecords>) -> Snapshot {
+    let settings = record_store::PartSettings { group_records: 200, ..record_store::PartSettings::SEALED };
+    let disk = Arc::new(testkit::faulty_disk::FaultyDisk::new(1));
+    let store = RecordStore::open_with(signal, disk, "/data".as_ref(), settings).unwrap();
+    store.append(records);
+    store.seal_all().unwrap();
+    store.snapshot(TENANT)
+}
+
+/// Requests of which one in `rarity` fails. Some log records have only a type, only a stack trace, or an unusual attribute.
+fn draw_requests(chance: &mut Chance, rarity: u64) -> Reports {
+    let mut all = Reports::default();
+    for number in 0..1_200 {
+        let mut request = Reports::default();
+        let kind = ROOT_CAUSES[chance.index(ROOT_CAUSES.len())];
+        let thrower = THROWERS[chance.index(THROWERS.len())];
+        request.add(&draw_stack(chance, kind, thrower), &draw_stack(chance, kind, thrower));
+        let mut log = request.logs.remove(0);
+        let mut request_span = request.spans.remove(0);
+        if !chance.once_in(rarity) {
+            log.attributes.clear();
+        } else if chance.once_in(2) {
+            log.attributes.remove(chance.index(2));
+        } else if chance.once_in(8) {
+            log.attributes.insert(0, (KEYS[2].into(), Value::Bytes([1].into())));
+        }
+        if !chance.once_in(rarity) {
+            request_span = span("shop", "GET /", (1, 1, 0), 0, 5);
+        }
+        log.position.time = Timestamp(NOW.0 - 2 * number - 1);
+        request_span.position.time = Timestamp(NOW.0 - 2 * number - 2);
+        for record in [&mut log, &mut request_span] {
+            record.trace_id = TraceId::new(u128::from(chance.number()).to_be_bytes());
+        }
+        all.logs.push(log);
+        all.spans.push(request_span);
+    }
+    all
+}
+
+#[test]
+fn stored_exceptions_equal_those_of_the_head_and_only_their_records_are_read() {
+    // Attributes get a column, or stay in the list, or are too frequent to be picked.
+    for (seed, rarity) in (0..).zip([2, 20, 20, 20, 150, 150]) {
+        let Reports { logs, spans } = draw_requests(&mut Chance::new(seed), rarity);
+        let range = TimeRange { start: Timestamp(NOW.0 - 2_000), end: NOW };
+        let request = ExceptionsRequest { range, service: None };
+        let in_head = [&query_testkit::build_snapshot(&logs), &query_testkit::fleet::in_memory(&spans)];
+        let want = exceptions(in_head, &request, &unlimited_guard()).unwrap();
+        let stored = [&seal(Signal::Logs, vec![new_logs(1, &logs, None)]), &seal(Signal::Spans, new_spans(1, &spans))];
+        let found = exceptions(stored, &request, &unlimited_guard()).unwrap();
+        assert!(!want.groups.is_empty());
+        assert_eq!(found.groups, want.groups, "seed {seed}");
+        assert!(rarity == 2 || found.scanned * 3 < want.scanned, "seed {seed}: {}", found.scanned);
+    }
+}

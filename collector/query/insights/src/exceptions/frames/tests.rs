@@ -82,3 +82,27 @@ fn a_root_cause_without_a_message_has_that_of_its_nearest_wrapper() {
     assert_eq!(jvm::root_cause(&stack.replace(": middle", ": a.Root")).unwrap().message, "outer");
     assert_eq!(jvm::root_cause("a.Outer: a.Root\nCaused by: a.Root").unwrap().message, "");
 }
+
+/// Lines of all languages, and those that change the order of frames.
+const LINES: [&str; 12] = [
+    "a.Failure: x",
+    "\tat shop.Cart.pay(Cart.java:7)",
+    "\tat shop.Web.get(Web.java:3)",
+    "\tat java.lang.Thread.run(Thread.java:1)",
+    "Caused by: a.Cause: y",
+    "\tSuppressed: a.Close",
+    "\t... 1 more",
+    "Original Stack Trace:",
+    "  File \"shop.py\", line 7, in pay",
+    "panic({0x1})",
+    "main.pay(0x1)",
+    "\t/app/cart.go:7 +0x1d",
+];
+
+proptest! {
+    #[test]
+    fn stack_traces_that_are_read_as_printed_have_the_same_frame(lines in prop::collection::vec(prop::sample::select(&LINES), 0..7)) {
+        let stack = lines.join("\n");
+        prop_assert_eq!(innermost(&stack, &[]), best_frame(innermost_first(&stack), &[]));
+    }
+}

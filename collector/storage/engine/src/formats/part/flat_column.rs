@@ -8,10 +8,11 @@ use crate::formats::part::column_values::{Dictionary, EqualTexts, Gather, PageVa
 use crate::formats::part::packed_numbers::read_levels;
 use crate::formats::part::thrift::Unfamiliar;
 use arrow_array::cast::AsArray;
-use arrow_array::{ArrayRef, StringArray};
-use arrow_buffer::{BooleanBuffer, NullBuffer};
+use arrow_array::{ArrayRef, BooleanArray, StringArray};
+use arrow_buffer::{BooleanBuffer, BooleanBufferBuilder, NullBuffer};
 use arrow_schema::DataType;
 use parquet::basic::Type;
+use std::sync::Arc;
 
 /// A column chunk, and what is wanted of it.
 #[derive(Debug, Clone, Copy)]
@@ -45,6 +46,13 @@ impl FlatColumn<'_> {
             return Err(Unfamiliar);
         }
         let flags = FlatColumn { only: None, ..*self }.decode(Box::new(EqualTexts::new(texts, self.records)))?;
+        Ok(flags.as_boolean().values().clone())
+    }
+
+    /// For each record, wanted or not, whether it has a value. Neither the values nor their dictionary are decoded.
+    pub(crate) fn present(&self) -> Result<BooleanBuffer, Unfamiliar> {
+        let presence = Presence(BooleanBufferBuilder::new(self.records));
+        let flags = FlatColumn { only: None, ..*self }.decode(Box::new(presence))?;
         Ok(flags.as_boolean().values().clone())
     }
 
@@ -97,6 +105,23 @@ impl FlatColumn<'_> {
             }
         }
         Dictionary::new(self.chunk, first).distinct().map(Some)
+    }
+}
+
+/// Gathers a flag for each record of a chunk: true where it has a value.
+struct Presence(BooleanBufferBuilder);
+
+impl Gather for Presence {
+    fn take(&mut self, values: &PageValues<'_>, rows: Rows<'_>) -> Result<(), Unfamiliar> {
+        match &values.nulls {
+            Some(nulls) => self.0.append_buffer(nulls.inner()),
+            None => self.0.append_n(rows.count, true),
+        }
+        Ok(())
+    }
+
+    fn finish(mut self: Box<Self>) -> Result<ArrayRef, Unfamiliar> {
+        Ok(Arc::new(BooleanArray::new(self.0.finish(), None)))
     }
 }
 

@@ -221,6 +221,25 @@ impl StoredGroup {
         columns.any(|(root, typed)| *typed.key == *key && self.value_count(root) != Some(0))
     }
 
+    /// Like [`StoredGroup::rows_with_attribute`], and also for a key whose values are all in its columns. It decodes no value.
+    pub fn rows_with_any_attribute(&self, key: &str) -> Option<BooleanBuffer> {
+        if !self.has_typed_values(key) {
+            return self.rows_with_attribute(key);
+        }
+        if self.with_inventory(|inventory| inventory.attributes.may_have(key))? {
+            return None;
+        }
+        // A separate handle, or a query would keep the files of all its parts open.
+        let reading = StoredGroup { file: Arc::default(), ..self.clone() };
+        let columns = (self.file_layout().first_typed()..).zip(self.contents.typed.iter());
+        let mut rows = BooleanBuffer::new_unset(self.all_records());
+        for (root, _) in columns.filter(|(_, typed)| *typed.key == *key) {
+            let chunk = reading.read_chunk(self.leaves(root).ok()?.start).ok()?;
+            rows = &rows | &self.text_column(&chunk).present().ok()?;
+        }
+        Some(rows)
+    }
+
     /// False when none of its bodies has a field at this path.
     pub fn may_have_field(&self, path: &str) -> bool {
         self.named_columns(path).next().is_some() || self.may_have_unnamed_values(path)
