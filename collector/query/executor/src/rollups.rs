@@ -12,7 +12,7 @@
 use crate::filter_fields::all_fields_of_filter;
 use crate::scan::Scan;
 use basics::Reservation;
-use engine::{Batch, KeyLocation, Part, Rollup};
+use engine::{Batch, KeyLocation, Part, Rollup, RollupPiece, RollupSlot};
 use filter::limits::SLICE_RECORDS;
 use filter::{CompiledFilter, QueryGuard, RowBitmap, Slice, Stop};
 use model::{Field, RecordField, TimeRange};
@@ -31,10 +31,26 @@ type RowCount = (u32, u32);
 
 #[derive(Debug)]
 enum CountedRows {
-    /// A rollup, and the numbers of its pieces.
-    Stored(Arc<Option<Rollup>>, Vec<usize>),
+    /// A rollup, and those of its pieces that were taken.
+    Stored(Arc<Option<Rollup>>, Vec<TakenPiece>),
     /// Rows that all match, and the times of their counts, ascending.
     Fetched(Box<Batch>, Vec<(TimeRange, RowCount)>),
+}
+
+#[derive(Debug, Clone, Copy)]
+struct TakenPiece {
+    /// Its number in the rollup.
+    number: usize,
+    /// The scan's number for its first row group.
+    first_source: usize,
+}
+
+/// The records of one row group, counted.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct GroupCount {
+    pub(crate) source: usize,
+    pub(crate) records: u64,
+    pub(crate) matched: u64,
 }
 
 /// The counts of one time slot.
@@ -59,7 +75,9 @@ pub(crate) fn take(
     guard: &QueryGuard,
 ) -> Vec<CountedGroups> {
     let of_filter = all_fields_of_filter(scan.own_filter());
-    let mut taken = of_filter.map_or_else(Vec::new, |more| take_stored(scan, &[fields, &more].concat(), is_one, guard));
+    let is_usable = |piece: &RollupPiece| piece.slots.iter().flatten().all(|slot| is_one(slot.times));
+    let mut taken =
+        of_filter.map_or_else(Vec::new, |more| take_stored(scan, &[fields, &more].concat(), is_usable, guard));
     if let Ok((counts, memory)) = scan.sources.take_counts((fields, slots, SpanCounts::Plain), guard) {
         let mut memory = Some(memory);
         taken.extend(
@@ -67,6 +85,25 @@ pub(crate) fn take(
         );
     }
     taken
+}
+
+/// Removes from a scan the row groups whose matches can be counted one by one without reading them, and returns their counts.
+pub(crate) fn take_each_group(scan: &mut Scan, guard: &QueryGuard) -> Result<Vec<GroupCount>, Stop> {
+    let Some(fields) = all_fields_of_filter(scan.own_filter()) else { return Ok(Vec::new()) };
+    let mut counts = Vec::new();
+    for counted in take_stored(scan, &fields, |piece| piece.groups.len() == 1, guard) {
+        let rows = counted.matching(scan.compiled(), guard)?;
+        let CountedRows::Stored(rollup, pieces) = &counted.rows else { continue };
+        for piece in pieces {
+            let mut count = GroupCount { source: piece.first_source, records: 0, matched: 0 };
+            for slot in piece.slots(rollup) {
+                count.records += slot.records();
+                count.matched += slot.matches(&rows).map(|(_, records)| records).sum::<u64>();
+            }
+            counts.push(count);
+        }
+    }
+    Ok(counts)
 }
 
 fn fetched(CountedBatch { records, groups }: CountedBatch) -> CountedRows {
@@ -85,7 +122,7 @@ fn fetched(CountedBatch { records, groups }: CountedBatch) -> CountedRows {
 fn take_stored(
     scan: &mut Scan,
     fields: &[Field],
-    is_one: impl Fn(TimeRange) -> bool,
+    is_usable: impl Fn(&RollupPiece) -> bool,
     guard: &QueryGuard,
 ) -> Vec<CountedGroups> {
     // A rollup does not know when its records arrived.
@@ -110,13 +147,13 @@ fn take_stored(
         let mut numbers = Vec::new();
         if let Some(rollup) = rollup.as_ref() {
             for (number, piece) in rollup.pieces().iter().enumerate() {
-                let is_counted = piece.slots.as_ref().is_some_and(|slots| slots.iter().all(|slot| is_one(slot.times)));
-                if is_counted
+                if piece.slots.is_some()
+                    && is_usable(piece)
                     && groups
                         .times(piece.groups.clone())
                         .is_some_and(|times: TimeRange| range.intersect(times) == times)
                 {
-                    pieces.push(number);
+                    pieces.push(TakenPiece { number, first_source: groups.source(piece.groups.start) });
                     numbers.extend(piece.groups.clone());
                 }
             }
@@ -181,10 +218,7 @@ impl CountedGroups {
     /// The records by time. Slots of different row groups may overlap.
     pub(crate) fn slots(&self) -> Box<dyn Iterator<Item = CountedSlot<'_>> + '_> {
         match &self.rows {
-            CountedRows::Stored(rollup, pieces) => {
-                let slots = pieces.iter().flat_map(|number| present(rollup).pieces()[*number].slots.iter().flatten());
-                Box::new(slots.map(|slot| CountedSlot { times: slot.times, counts: &slot.counts }))
-            }
+            CountedRows::Stored(rollup, pieces) => Box::new(pieces.iter().flat_map(|piece| piece.slots(rollup))),
             CountedRows::Fetched(_, counts) => Box::new(
                 counts.iter().map(|(times, count)| CountedSlot { times: *times, counts: std::slice::from_ref(count) }),
             ),
@@ -197,6 +231,13 @@ impl CountedGroups {
             CountedRows::Stored(rollup, _) => matching_rows(present(rollup).batch(), compiled, guard).map(MatchingRows),
             CountedRows::Fetched(batch, _) => Ok(MatchingRows(vec![true; batch.len()])),
         }
+    }
+}
+
+impl TakenPiece {
+    fn slots(self, rollup: &Option<Rollup>) -> impl Iterator<Item = CountedSlot<'_>> {
+        let slots = present(rollup).pieces()[self.number].slots.iter().flatten();
+        slots.map(|RollupSlot { times, counts }| CountedSlot { times: *times, counts })
     }
 }
 

@@ -411,6 +411,14 @@ impl Sources {
         self.work.set(work);
     }
 
+    /// Leaves exactly these row groups to the next scan, including any that were taken before.
+    pub(crate) fn keep_groups(&mut self, is_kept: impl Fn(usize) -> bool) {
+        let list = Arc::get_mut(&mut self.list).expect("no worker is running");
+        for (source, stored) in (list.in_memory.len()..).zip(&mut list.stored) {
+            stored.is_taken = !is_kept(source);
+        }
+    }
+
     /// Like [`Sources::pass_counts`], and keeps the counts if they fit into half of the free memory.
     pub(crate) fn take_counts(
         &mut self,
