@@ -1,6 +1,7 @@
 //! Reads a part with series: which rows a query selects, and what their labels are.
 //!
-//! Its index is read on demand and cached ([`IndexCache`]).
+//! Its index is read on demand and cached ([`IndexCache`]). Names are matched once for each metric, so the rows of other metrics are
+//! not needed.
 //!
 //! Start at [`SeriesPart::finder`].
 
@@ -12,6 +13,7 @@ use crate::formats::series::reader::RowReader;
 use crate::formats::series::{LabelHash, PartDeletes, RowKinds, SERIES_FILE, SERIES_INDEX_FILE};
 use basics::{Disk, DiskFile, OpenMode};
 use model::{LabelMatcher, LabelSet, LabelTest, NAME_LABEL, SeriesError, SeriesSelection};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -39,6 +41,14 @@ pub(crate) struct Contents {
     pub(crate) groups: Vec<GroupFacts>,
     index: IndexReader,
     rows: Vec<CachedValue<GroupRows>>,
+    metrics: Vec<CachedValue<Vec<MetricRows>>>,
+}
+
+/// The rows of one metric in a row group.
+struct MetricRows {
+    /// The number of its name; `None` for series without one.
+    name: Option<u32>,
+    rows: Range<usize>,
 }
 
 impl std::fmt::Debug for SeriesPart {
@@ -165,9 +175,10 @@ impl SeriesPart {
             let (sets, groups) =
                 groups.ok_or_else(|| PartError::malformed(&path, "its list of row groups is invalid"))?;
             let rows = groups.iter().map(|_| CachedValue::default()).collect();
+            let metrics = groups.iter().map(|_| CachedValue::default()).collect();
             let path = self.dir.join(SERIES_FILE);
             let bytes = texts.memory_bytes() + groups.len() * GROUP_BYTES;
-            Ok((Contents { path, texts, sets, groups, index, rows }, bytes as u64))
+            Ok((Contents { path, texts, sets, groups, index, rows, metrics }, bytes as u64))
         })
     }
 }
@@ -176,12 +187,14 @@ impl SeriesPart {
 const PARQUET_MARK: &[u8] = b"PAR1";
 /// The memory of a row group without its rows.
 const GROUP_BYTES: usize = 512;
+/// The memory of a cached list of metrics without its entries.
+const METRICS_BYTES: usize = 128;
 
 impl Contents {
     pub(crate) fn rows(&self, group: usize, cache: &IndexCache) -> Result<Arc<GroupRows>, PartError> {
         let kept =
             self.rows.get(group).ok_or_else(|| PartError::malformed(self.index.path(), "it has no such row group"))?;
-        kept.get(cache, || {
+        kept.get_bulky(cache, || {
             let number = u32::try_from(group).unwrap_or(u32::MAX);
             let bytes = self.index.required(Section::SeriesRows, number)?;
             let rows = GroupRows::decode(&bytes, self.groups[group].columns(), &self.sets, self.texts.len());
@@ -193,6 +206,29 @@ impl Contents {
             let bytes = rows.memory_bytes() as u64;
             Ok((rows, bytes))
         })
+    }
+
+    /// The metrics of a row group, by name. They are far smaller than its rows, and stay in the cache when those are evicted.
+    fn metrics(&self, group: usize, cache: &IndexCache) -> Result<Arc<Vec<MetricRows>>, PartError> {
+        self.metrics[group].get(cache, || {
+            let rows = self.rows(group, cache)?;
+            let positions: Vec<_> = (0..).take(self.sets.len()).map(|set| self.position(set, NAME_LABEL)).collect();
+            let mut metrics: Vec<MetricRows> = Vec::new();
+            for (row, set) in rows.keys.iter().enumerate() {
+                let name = positions[*set as usize].map(|index| rows.values(row)[index]);
+                match metrics.last_mut() {
+                    Some(last) if last.name == name => last.rows.end = row + 1,
+                    Some(_) | None => metrics.push(MetricRows { name, rows: row..row + 1 }),
+                }
+            }
+            let bytes = METRICS_BYTES + metrics.capacity() * size_of::<MetricRows>();
+            Ok((metrics, bytes as u64))
+        })
+    }
+
+    /// The name of a metric; empty for series without one.
+    fn metric_name(&self, metric: &MetricRows) -> &str {
+        metric.name.map_or("", |name| self.texts.text(name))
     }
 
     /// The text of a row's label; empty when it has none.
@@ -318,58 +354,96 @@ impl GroupFinder<'_> {
         if facts.names.0 == facts.names.1 && self.last_metric == Some(facts.names.0) {
             return Ok(Ok(()));
         }
+        let metrics = self.contents.metrics(group, &self.part.context.cache)?;
+        let metrics = match self.matching_metrics(&metrics, worked) {
+            Ok(metrics) => metrics,
+            Err(stopped) => return Ok(Err(stopped)),
+        };
+        if metrics.is_empty() {
+            return Ok(Ok(()));
+        }
         self.rows = self.contents.rows(group, &self.part.context.cache)?;
+        Ok(self.find_rows(u32::try_from(group).unwrap_or(u32::MAX), &metrics, found, worked))
+    }
+
+    /// The metrics whose names match.
+    fn matching_metrics<'m>(
+        &self,
+        mut metrics: &'m [MetricRows],
+        worked: &dyn Fn(usize) -> Result<(), SeriesError>,
+    ) -> Result<Vec<&'m MetricRows>, SeriesError> {
+        let matchers = &self.selection.matchers;
+        if let Some(wanted) = matchers.iter().find_map(matcher_name) {
+            let start = metrics.partition_point(|metric| self.contents.metric_name(metric) < wanted);
+            let end = metrics.partition_point(|metric| self.contents.metric_name(metric) <= wanted);
+            metrics = &metrics[start..end.max(start)];
+        }
+        let mut matching = Vec::new();
+        'metrics: for metric in metrics {
+            let name = self.contents.metric_name(metric);
+            for matcher in matchers.iter().filter(|matcher| *matcher.name == *NAME_LABEL) {
+                worked(name.len())?;
+                if !matcher.matches_reporting(name, worked)? {
+                    continue 'metrics;
+                }
+            }
+            matching.push(metric);
+        }
+        Ok(matching)
+    }
+
+    /// Adds the rows of these metrics whose other labels match.
+    fn find_rows(
+        &mut self,
+        group: u32,
+        metrics: &[&MetricRows],
+        found: &mut Vec<FoundRow>,
+        worked: &dyn Fn(usize) -> Result<(), SeriesError>,
+    ) -> Result<(), SeriesError> {
+        let SeriesSelection { matchers, first_ms, last_ms } = self.selection;
         let contents = &self.contents;
         let rows = &self.rows;
         let mut tests_by_set: Vec<Option<LabelTests>> = vec![None; contents.sets.len()];
-        let number = u32::try_from(group).unwrap_or(u32::MAX);
-        let mut candidates = match wanted {
-            Some(wanted) => read_rows(contents, rows, wanted),
-            None => 0..rows.rows.len(),
-        };
-        'rows: while let Some(row) = candidates.next() {
-            let facts = &rows.rows[row];
-            if facts.first_ms > *last_ms || facts.last_ms < *first_ms || !self.kinds.has(facts.kind) {
-                continue;
-            }
-            let set = rows.keys[row];
-            let tests = tests_by_set[set as usize].get_or_insert_with(|| build_label_tests(contents, set, matchers));
-            let Some(tests) = tests else { continue };
-            let values = rows.values(row);
-            for (matcher, index) in tests.iter() {
-                let value = values[*index];
-                let known = &mut self.known[*matcher];
-                if known.is_empty() {
-                    known.resize(contents.texts.len(), TextVerdict::Nothing);
+        for metric in metrics {
+            'rows: for row in metric.rows.clone() {
+                let set = rows.keys[row];
+                let tests =
+                    tests_by_set[set as usize].get_or_insert_with(|| build_label_tests(contents, set, matchers));
+                let Some(tests) = tests else { continue };
+                let facts = &rows.rows[row];
+                if facts.first_ms > *last_ms || facts.last_ms < *first_ms || !self.kinds.has(facts.kind) {
+                    continue;
                 }
-                let known = &mut known[value as usize];
-                if *known == TextVerdict::Nothing {
-                    let text = contents.texts.text(value);
-                    *known = match worked(text.len()).and_then(|()| matchers[*matcher].matches_reporting(text, worked))
-                    {
-                        Ok(true) => TextVerdict::Fits,
-                        Ok(false) => TextVerdict::FitsNot,
-                        Err(stopped) => return Ok(Err(stopped)),
-                    };
+                let values = rows.values(row);
+                for (matcher, index) in tests.iter() {
+                    let value = values[*index];
+                    let known = &mut self.known[*matcher];
+                    if known.is_empty() {
+                        known.resize(contents.texts.len(), TextVerdict::Nothing);
+                    }
+                    let known = &mut known[value as usize];
+                    if *known == TextVerdict::Nothing {
+                        let text = contents.texts.text(value);
+                        worked(text.len())?;
+                        let fits = matchers[*matcher].matches_reporting(text, worked)?;
+                        *known = if fits { TextVerdict::Fits } else { TextVerdict::FitsNot };
+                    }
+                    if *known == TextVerdict::FitsNot {
+                        continue 'rows;
+                    }
                 }
-                if *known == TextVerdict::FitsNot {
-                    continue 'rows;
+                let left = contents.left_of(rows, row, (*first_ms, *last_ms), &self.deletes);
+                if left.is_some_and(|left| left.is_empty()) {
+                    continue;
                 }
-            }
-            if contents.left_of(rows, row, (*first_ms, *last_ms), &self.deletes).is_some_and(|left| left.is_empty()) {
-                continue;
-            }
-            found.push(FoundRow { group: number, row: u32::try_from(row).unwrap_or(u32::MAX) });
-            if self.scope == RowScope::OnePerMetric
-                && let Some(index) = contents.position(set, NAME_LABEL)
-            {
-                self.last_metric = Some(values[index]);
-                let name = contents.texts.text(values[index]);
-                let next_metric = partition_by_name(contents, rows, &|other| other <= name);
-                candidates.start = candidates.start.max(next_metric);
+                found.push(FoundRow { group, row: u32::try_from(row).unwrap_or(u32::MAX) });
+                if self.scope == RowScope::OnePerMetric && metric.name.is_some() {
+                    self.last_metric = metric.name;
+                    break;
+                }
             }
         }
-        Ok(Ok(()))
+        Ok(())
     }
 
     /// The hash of the labels of a row from the last search; equal to [`SeriesContext::hash`].
@@ -437,29 +511,10 @@ fn matcher_name(matcher: &LabelMatcher) -> Option<&str> {
     }
 }
 
-/// The rows of a metric, which are contiguous.
-fn read_rows(contents: &Contents, rows: &GroupRows, name: &str) -> std::ops::Range<usize> {
-    partition_by_name(contents, rows, &|other| other < name)..partition_by_name(contents, rows, &|other| other <= name)
-}
-
-/// Finds the first row whose metric name fails `is_before`, by binary search.
-fn partition_by_name(contents: &Contents, rows: &GroupRows, is_before: &dyn Fn(&str) -> bool) -> usize {
-    let mut from = 0;
-    let mut to = rows.rows.len();
-    while from < to {
-        let middle = from.midpoint(to);
-        if is_before(contents.value(rows, middle, NAME_LABEL)) {
-            from = middle + 1;
-        } else {
-            to = middle;
-        }
-    }
-    from
-}
-
+/// The tests of all labels but the name, which is tested once for each metric.
 fn build_label_tests(contents: &Contents, set: u32, matchers: &[LabelMatcher]) -> LabelTests {
     let mut tests = Vec::new();
-    for (number, matcher) in matchers.iter().enumerate() {
+    for (number, matcher) in matchers.iter().enumerate().filter(|(_, matcher)| *matcher.name != *NAME_LABEL) {
         match contents.position(set, &matcher.name) {
             Some(index) => tests.push((number, index)),
             // A label that a series lacks is an empty text.

@@ -243,3 +243,31 @@ fn long_rows_whose_pages_are_aligned_or_packed_in_pieces_come_back() {
     let written = write(&disk, dir, &all);
     assert_eq!((read(&disk, dir, &written), read_by_library(&disk, dir)), (all.clone(), all));
 }
+
+#[test]
+fn a_search_by_a_test_of_the_name_reads_no_rows_of_other_metrics_again() {
+    let disk = FaultyDisk::new(1);
+    let dir = Path::new("/parts/1");
+    let name = |number| if number == 0 { "down" } else { "up" }.to_owned();
+    let all = (0..2_000).map(|number| ((name(number), format!("host-{number}")), vec![(1, 0)])).collect();
+    // The rows do not all fit into this cache.
+    let context = Arc::new(SeriesContext::new(128 << 10, LabelHash::default()));
+    let part = context.part(Arc::new(disk.clone()), dir.to_path_buf(), write(&disk, dir, &all).files);
+    let matcher =
+        model::LabelMatcher { name: "__name__".into(), test: model::LabelTest::Equal("up".into()), is_negated: true };
+    let selection = SeriesSelection { matchers: vec![matcher], first_ms: i64::MIN, last_ms: i64::MAX };
+    let mut index_bytes = Vec::new();
+    for _ in 0..2 {
+        let read_before = crate::BytesRead::for_this_thread();
+        let mut finder = part.finder(&selection, RowKinds::ALL, PartDeletes::default()).unwrap();
+        let mut found = Vec::new();
+        let mut count = 0;
+        for group in 0..finder.groups() {
+            finder.find(group, &mut found, &|_| Ok(())).unwrap().unwrap();
+            count += found.len();
+        }
+        assert_eq!(count, 1);
+        index_bytes.push(crate::BytesRead::for_this_thread().since(read_before).index);
+    }
+    assert!(index_bytes[1] * 20 < index_bytes[0], "{index_bytes:?}");
+}
