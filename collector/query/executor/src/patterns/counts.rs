@@ -17,7 +17,7 @@ use arrow_array::Array;
 use filter::{CompiledFilter, QueryError, QueryGuard, Stop};
 use model::{CollectorId, Field, Filter, RecordField, Signal, TimeRange};
 use record_store::{
-    PatternSummary, PatternText, RowPatterns, SlotCounts, Snapshot, SpanCounts, TimeSlots, row_message,
+    PatternSummary, PatternText, RecordColumns, RowPatterns, SlotCounts, Snapshot, SpanCounts, TimeSlots, row_message,
 };
 use std::collections::HashMap;
 use text_index::Splitter;
@@ -237,10 +237,15 @@ impl Reader<'_, '_> {
                     None => {
                         let list = list.get_or_insert_with(|| group.small_shape_list()).as_ref();
                         let text = list.and_then(|list| list.get(number as usize));
-                        let text = text.unwrap_or_else(|| split_shape(&mut self.splitter, columns.line(row)));
-                        columns.check()?;
-                        guard.spend(text.len())?;
-                        self.tally.learn(part, number, text, held)?
+                        if text.is_none() && has_message_column(columns, row) {
+                            // Its shape is not its pattern, and finding that shape would render a whole page of lines.
+                            STRUCTURED
+                        } else {
+                            let text = text.unwrap_or_else(|| split_shape(&mut self.splitter, columns.line(row)));
+                            columns.check()?;
+                            guard.spend(text.len())?;
+                            self.tally.learn(part, number, text, held)?
+                        }
                     }
                 };
             }
@@ -253,6 +258,11 @@ impl Reader<'_, '_> {
         }
         Ok(columns.check()?)
     }
+}
+
+/// Whether the message of a record is a field of its shredded line.
+fn has_message_column(columns: RecordColumns<'_>, row: usize) -> bool {
+    columns.batch().shredded().is_some_and(|lines| lines.message(row).is_some())
 }
 
 /// The shape of a message, or the whole message if it has none.

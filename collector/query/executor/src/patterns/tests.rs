@@ -96,3 +96,29 @@ fn a_result_that_is_cut_short_has_no_half_trends() {
     }
     panic!("the answer is never whole");
 }
+
+#[test]
+fn messages_within_lines_are_counted_in_a_part_with_too_many_shapes_to_list() {
+    let mut chance = testkit::faulty_disk::Chance::new(1);
+    let mut records = Vec::new();
+    for number in 0..4_000 {
+        let words: Vec<&str> = (0..50).map(|_| ["account", "invoice", "parcel"][chance.index(3)]).collect();
+        let message = ["order created", "payment was declined"][number % 2];
+        let line = format!(r#"{{"msg":"{message}","words":"{}"}}"#, words.join(" "));
+        records.push(record(if number % 10 == 0 { "a plain line" } else { &line }));
+    }
+    let disk = std::sync::Arc::new(testkit::faulty_disk::FaultyDisk::new(1));
+    let settings = record_store::PartSettings::SEALED;
+    let store = record_store::RecordStore::open_with(model::Signal::Logs, disk, "/logs".as_ref(), settings).unwrap();
+    store.append(vec![query_testkit::new_logs(1, &records, None)]);
+    store.seal_all().unwrap();
+    let snapshot = store.snapshot(query_testkit::TENANT);
+    assert!(snapshot.parts()[0].part().groups().unwrap()[0].small_shape_list().is_none());
+    // The summaries cannot answer this filter.
+    let filter = search_lang::parse("NOT user:*", NOW).unwrap();
+    let range = TimeRange { start: NOW, end: Timestamp(NOW.0 + 1) };
+    let request = PatternsRequest { filter, range, count: 9, bucket: TimeStep::utc(Duration::from_secs(1)), now: NOW };
+    let found = patterns(&snapshot, &request, &unlimited_guard()).unwrap().patterns;
+    let counts: Vec<(&str, u64)> = found.iter().map(|pattern| (&*pattern.example, pattern.count)).collect();
+    assert_eq!(counts, [("payment was declined", 2_000), ("order created", 1_600), ("a plain line", 400)]);
+}
