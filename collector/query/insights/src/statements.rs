@@ -350,6 +350,7 @@ impl SummaryAccumulator for Reader {
         let statuses = spans.statuses()?;
         let stream_indexes = columns.stream_indexes()?;
         let streams = columns.streams();
+        let mut sender: Option<(u32, Arc<ServiceId>)> = None;
         for row in matches.rows() {
             let Some(number) = self.catalog.number(&statements, row, held, guard)? else { continue };
             let time = times[row];
@@ -374,10 +375,15 @@ impl SummaryAccumulator for Reader {
                 let trace_id = columns.read(|columns| columns.trace_id(row)).unwrap_or_default();
                 tally.slowest = Some((nanos, time, trace_id));
             }
-            let (_, service) = self.senders.entry(Arc::as_ptr(stream).addr()).or_insert_with(|| {
-                more += 4 * ENTRY_BYTES;
-                let known = self.services.entry(stream.service_id()).or_insert_with_key(|id| Arc::new(id.clone()));
-                (stream.clone(), known.clone())
+            // The spans of one stream are mostly neighbours.
+            sender.take_if(|(index, _)| *index != stream_indexes[row]);
+            let (_, service) = sender.get_or_insert_with(|| {
+                let (_, service) = self.senders.entry(Arc::as_ptr(stream).addr()).or_insert_with(|| {
+                    more += 4 * ENTRY_BYTES;
+                    let known = self.services.entry(stream.service_id()).or_insert_with_key(|id| Arc::new(id.clone()));
+                    (stream.clone(), known.clone())
+                });
+                (stream_indexes[row], service.clone())
             });
             match tally.services.iter_mut().find(|(known, _)| Arc::ptr_eq(known, service)) {
                 Some((_, calls)) => *calls += count,
@@ -390,3 +396,6 @@ impl SummaryAccumulator for Reader {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,6 +1,6 @@
 //! Reads attributes that hold text, without copying them.
 
-use engine::{AttributeColumn, Batch, RestColumn};
+use engine::{AttributeColumn, Batch, KeyLocation, RestColumn};
 use model::ValueKind;
 
 /// The columns of a batch that hold some attributes.
@@ -8,7 +8,8 @@ pub(crate) struct TextAttributes<'a, const N: usize> {
     keys: [&'static str; N],
     /// Each with the index of its key.
     typed: Vec<(usize, AttributeColumn<'a>)>,
-    rest: RestColumn<'a>,
+    /// `None` when the index shows that it has none of the keys.
+    rest: Option<RestColumn<'a>>,
 }
 
 impl<'a, const N: usize> TextAttributes<'a, N> {
@@ -18,7 +19,8 @@ impl<'a, const N: usize> TextAttributes<'a, N> {
         for (number, key) in keys.into_iter().enumerate() {
             typed.extend(batch.attribute_columns(key).map(|column| (number, column)));
         }
-        TextAttributes { keys, typed, rest: batch.rest() }
+        let needs_rest = keys.iter().any(|key| matches!(batch.key_location(key), Some(KeyLocation::Anywhere) | None));
+        TextAttributes { keys, typed, rest: needs_rest.then(|| batch.rest()) }
     }
 
     /// The text of each attribute of a record; empty where it has none.
@@ -29,10 +31,11 @@ impl<'a, const N: usize> TextAttributes<'a, N> {
                 found[*number] = texts.value(row);
             }
         }
-        for entry in self.rest.entries(row).filter(|entry| self.rest.kind(*entry) == ValueKind::Str) {
-            let number = self.keys.iter().position(|key| *key == self.rest.key(entry));
+        let Some(rest) = &self.rest else { return found };
+        for entry in rest.entries(row).filter(|entry| rest.kind(*entry) == ValueKind::Str) {
+            let number = self.keys.iter().position(|key| *key == rest.key(entry));
             if let Some(number) = number.filter(|number| found[*number].is_empty()) {
-                found[number] = self.rest.text(entry);
+                found[number] = rest.text(entry);
             }
         }
         found

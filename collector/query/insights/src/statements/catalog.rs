@@ -8,6 +8,7 @@ use executor::QueryGuard;
 use executor::scanning::{ENTRY_BYTES, HeldMemory, Stop};
 use model::{AddedAttribute, PEER_KEYS, Peer, PeerKind};
 use record_store::{AddedColumn, RecordColumns};
+use std::cell::Cell;
 use std::collections::{HashMap, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
@@ -60,6 +61,26 @@ pub(super) struct StatementColumns<'a> {
     texts: TextAttributes<'a, { TEXT_KEYS.len() }>,
     databases: TextAttributes<'a, { DATABASE_KEYS.len() }>,
     uncounted: Option<AddedColumn<'a>>,
+    /// The spans of one statement are neighbours in a row group, where their texts are the same entries of dictionaries.
+    previous: Cell<Option<(SentTexts<'a>, Option<usize>)>>,
+}
+
+/// The attributes that decide the statement of a span.
+#[derive(Clone, Copy)]
+struct SentTexts<'a> {
+    text_key: usize,
+    text: &'a str,
+    database: [&'a str; DATABASE_KEYS.len()],
+}
+
+impl SentTexts<'_> {
+    /// True when both are the same texts in memory. Equal ones at other addresses do not count.
+    fn is_same_as(&self, other: &SentTexts<'_>) -> bool {
+        let mut names = self.database.iter().zip(other.database);
+        self.text_key == other.text_key
+            && std::ptr::eq(self.text, other.text)
+            && names.all(|(name, other)| std::ptr::eq(*name, other))
+    }
 }
 
 impl<'a> StatementColumns<'a> {
@@ -70,6 +91,7 @@ impl<'a> StatementColumns<'a> {
             texts: TextAttributes::new(batch, TEXT_KEYS),
             databases: TextAttributes::new(batch, DATABASE_KEYS),
             uncounted,
+            previous: Cell::default(),
         }
     }
 }
@@ -88,8 +110,25 @@ impl Catalog {
         if columns.uncounted.as_ref().is_some_and(|uncounted| uncounted.text(row).is_some()) {
             return Ok(None);
         }
-        let text = cut(texts[text_key]);
-        let database = columns.databases.texts(row).map(cut);
+        let sent = SentTexts { text_key, text: texts[text_key], database: columns.databases.texts(row) };
+        if let Some((previous, number)) = columns.previous.get()
+            && previous.is_same_as(&sent)
+        {
+            return Ok(number);
+        }
+        let number = self.look_up(sent, held, guard)?;
+        columns.previous.set(Some((sent, number)));
+        Ok(number)
+    }
+
+    fn look_up(
+        &mut self,
+        sent: SentTexts<'_>,
+        held: &mut HeldMemory<'_>,
+        guard: &QueryGuard,
+    ) -> Result<Option<usize>, Stop> {
+        let text = cut(sent.text);
+        let database = sent.database.map(cut);
         self.key.clear();
         self.key.push(is_cut(text).into());
         push_without_numbers(&mut self.key, text);
@@ -115,7 +154,7 @@ impl Catalog {
         };
         if let Some(entry) = number.map(|number| &mut self.entries[number]) {
             entry.is_varied = entry.is_varied || *entry.sent_text != *text;
-            entry.uses_key[text_key] = true;
+            entry.uses_key[sent.text_key] = true;
         }
         Ok(number)
     }
