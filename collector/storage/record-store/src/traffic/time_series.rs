@@ -44,6 +44,15 @@ impl Slot {
     #[inline]
     fn count(&mut self, from: usize, step: u8, count: u64) -> usize {
         self.spans += count;
+        // A slot with many spans has few gaps between its steps, so a search is seldom needed.
+        let distance = self.steps.get(from).map_or(0, |(known, _)| step.saturating_sub(*known));
+        let without_gaps = from + usize::from(distance);
+        if let Some((known, spans)) = self.steps.get_mut(without_gaps)
+            && *known == step
+        {
+            *spans += count;
+            return without_gaps;
+        }
         let index = from + self.steps[from..].iter().take_while(|(known, _)| *known < step).count();
         match self.steps.get_mut(index) {
             Some((known, spans)) if *known == step => *spans += count,
