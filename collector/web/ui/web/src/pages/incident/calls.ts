@@ -220,14 +220,41 @@ export async function lastTime(fault: Fault, signal: AbortSignal): Promise<numbe
   const rates = ratesOf(fault);
   const least = Math.ceil(Math.max(3, (rates.perMinute * 5) / 4, rates.beforePerMinute * 5 * 4));
   const end = Date.parse(fault.since) - 5 * MINUTE;
-  const q = `${fault.q} | stats count() as n by 5m | where n>=${least} | sort by time desc | limit 1`;
-  const earlier = within({ start: end - BEFORE_DAYS * 1440 * MINUTE, end });
-  const table = await tableOfSpans({ q, ...earlier }, signal);
-  const [found] = rowsOf(table);
-  if (found) return Date.parse(String(found.time));
-  if (table.cut_short) return undefined;
-  const { records } = await get('/api/v1/spans/search', { ...earlier, limit: 1 }, signal);
+  const peaks = `stats count() as n by 5m | where n>=${least} | sort by time desc`;
+  const earlier = { start: end - BEFORE_DAYS * 1440 * MINUTE, end };
+  const searched = await rangeWithPeaks(fault, peaks, earlier, signal);
+  if (searched) {
+    const table = await tableOfSpans({ q: `${fault.q} | ${peaks} | limit 1`, ...within(searched) }, signal);
+    const [found] = rowsOf(table);
+    if (found) return Date.parse(String(found.time));
+    if (table.cut_short) return undefined;
+  }
+  const { records } = await get('/api/v1/spans/search', { ...within(earlier), limit: 1 }, signal);
   return records.length > 0 ? null : undefined;
+}
+
+/**
+ * The part of a range in which a fault's query may have peaks; undefined for none.
+ *
+ * The store has counted the failures of each service in advance, while the fault's own query reads every row group.
+ */
+async function rangeWithPeaks(
+  fault: Fault,
+  peaks: string,
+  range: Range,
+  signal: AbortSignal,
+): Promise<Range | undefined> {
+  const service = /^service=[\w.-]+(?= )/.exec(fault.q)?.[0];
+  const isOfFailures = `${fault.q} `.startsWith(`${fault.q_all} status:error `);
+  if (!service || !isOfFailures) return range;
+  const table = await tableOfSpans({ q: `${service} status:error | ${peaks}`, ...within(range) }, signal);
+  if (table.cut_short) return range;
+  const times = rowsOf(table).map(({ time }) => Date.parse(String(time)));
+  if (times.length === 0) return undefined;
+  return {
+    start: Math.max(range.start, Math.min(...times)),
+    end: Math.min(range.end, Math.max(...times) + 5 * MINUTE),
+  };
 }
 
 /** Affected spans in a minute, during the fault and before it. */
