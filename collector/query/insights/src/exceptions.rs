@@ -9,6 +9,7 @@
 
 mod frames;
 mod jvm;
+mod known_texts;
 mod reader;
 mod search;
 

@@ -4,12 +4,15 @@ use super::*;
 use model::{Severity, Value};
 use query_testkit::{NOW, TENANT, build_snapshot, new_logs, record_with, unlimited_guard};
 use record_store::{PartSettings, RecordStore};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use testkit::faulty_disk::{Chance, FaultyDisk};
 
 const GROUP_RECORDS: usize = 24;
 const STORED: usize = 2 * SAMPLED_GROUPS_MAX * GROUP_RECORDS;
 const IN_HEAD: usize = STORED / 20;
+
+static RECORDS: LazyLock<Vec<Record>> = LazyLock::new(draw_records);
+static STORE: LazyLock<RecordStore> = LazyLock::new(|| build_store(&RECORDS));
 
 /// Errors are rare in the first half and frequent in the second. Fatal records are in few row groups.
 fn draw_records() -> Vec<Record> {
@@ -54,8 +57,8 @@ fn draw_sample(snapshot: &Snapshot, filter: &Filter) -> (SampleResult, Vec<usize
 
 #[test]
 fn a_long_range_is_counted_exactly_and_sampled_evenly() {
-    let records = draw_records();
-    let snapshot = build_store(&records).snapshot(TENANT);
+    let records = &*RECORDS;
+    let snapshot = STORE.snapshot(TENANT);
     // Rollups count the first two, but not the third.
     for (query, is_counted) in [("level=error", true), ("NOT level=error", true), ("level=error n>=0", false)] {
         let filter = search_lang::parse(query, NOW).unwrap();
@@ -77,11 +80,9 @@ fn a_long_range_is_counted_exactly_and_sampled_evenly() {
 
 #[test]
 fn matches_in_few_row_groups_of_a_long_range_give_the_sample_of_the_head() {
-    let records = draw_records();
-    let store = build_store(&records);
     let filter = search_lang::parse("level=fatal", NOW).unwrap();
-    let (result, numbers) = draw_sample(&store.snapshot(TENANT), &filter);
-    let (want, want_numbers) = draw_sample(&build_snapshot(&records[..STORED]), &filter);
+    let (result, numbers) = draw_sample(&STORE.snapshot(TENANT), &filter);
+    let (want, want_numbers) = draw_sample(&build_snapshot(&RECORDS[..STORED]), &filter);
     assert!(want.matched > want_numbers.len() as u64);
     assert_eq!((result.matched, numbers), (want.matched, want_numbers));
 }

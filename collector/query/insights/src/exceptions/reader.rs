@@ -3,6 +3,7 @@
 use super::ExceptionExample;
 use super::frames::{Frame, frame_keys, frame_lines, innermost, without_headline};
 use super::jvm::{causes, root_cause};
+use super::known_texts::{Digest, KnownTexts};
 use super::short_type;
 use crate::text_attributes::TextAttributes;
 use crate::trace_key::trace_key;
@@ -32,7 +33,7 @@ const OPERATIONS_MAX: usize = 17;
 /// Most types of wrappers that a group keeps.
 const WRAPPERS_MAX: usize = 32;
 /// The most memory of a report while those of a slice are grouped. It is reserved for this many at a time.
-const ALIKE_BYTES: u64 = 320;
+const ALIKE_BYTES: u64 = 448;
 const ALIKE_STEP: u64 = 64;
 /// The memory of a hash in a set that grows by doubling.
 const HASH_BYTES: u64 = 32;
@@ -155,8 +156,8 @@ impl ExceptionExample {
     }
 }
 
-/// The time and the row of each report, by the index of its stream and its texts.
-type Alike<'a> = HashMap<(u32, [&'a str; 3]), Vec<(i64, usize)>, TextHash>;
+/// Texts with the time and the row of each report, by the index of its stream and the digest of the texts.
+type Alike<'a> = HashMap<(u32, Digest), ([&'a str; 3], Vec<(i64, usize)>), TextHash>;
 
 /// What is noted about each group besides its reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -175,6 +176,7 @@ pub struct ExceptionReports(pub(super) HashMap<u64, Tally, TextHash>);
 pub(super) struct Reader {
     signal: Signal,
     groups: HashMap<u64, Tally, TextHash>,
+    known: KnownTexts,
     splitter: Splitter,
     noted: GroupNotes,
     application_packages: Arc<[Box<str>]>,
@@ -222,7 +224,11 @@ impl Accumulator for Reader {
             let logged = attributes.as_ref().map(|attributes| (None, attributes.texts(row)));
             let recorded = events.iter().filter_map(|events| events.text(row)).flat_map(exceptions_in);
             for (time, texts) in logged.into_iter().chain(recorded) {
-                guard.spend(texts[2].len())?;
+                let [kind, _, stack] = texts;
+                if kind.is_empty() && stack.is_empty() {
+                    continue;
+                }
+                guard.spend(stack.len())?;
                 count += 1;
                 if count * ALIKE_BYTES > memory.bytes() {
                     memory.absorb(guard.reserve(ALIKE_STEP * ALIKE_BYTES)?);
@@ -231,16 +237,38 @@ impl Accumulator for Reader {
                     Some(time) => time,
                     None => columns.times()?[row],
                 };
-                alike.entry((streams[row], texts)).or_default().push((time, row));
+                let (_, reports) = alike.entry((streams[row], Digest::new(texts))).or_insert((texts, Vec::new()));
+                reports.push((time, row));
             }
         }
         // The newest first, so that examples are seldom replaced.
         let mut alike = Vec::from_iter(alike);
-        alike.sort_unstable_by_key(|(_, reports)| Reverse(reports[reports.len() - 1]));
-        for ((_, texts), reports) in alike {
-            guard.spend(texts[2].len())?;
-            let texts = texts.map(|text| if events.is_some() { json::unescaped(text) } else { text.into() });
-            self.note(matches, &reports, texts.each_ref().map(|text| &**text), held)?;
+        alike.sort_unstable_by_key(|(_, (_, reports))| Reverse(reports[reports.len() - 1]));
+        if alike.is_empty() {
+            return Ok(());
+        }
+        let trace_ids = columns.trace_ids()?;
+        let mut services: HashMap<u32, Digest, TextHash> = HashMap::default();
+        for ((stream, digest), (texts, reports)) in alike {
+            let service = *services
+                .entry(stream)
+                .or_insert_with(|| Digest::from_service(&columns.streams()[stream as usize].service_id()));
+            let ranks =
+                reports.iter().map(|(time, row)| ((TraceId::new(trace_ids[*row]).is_some(), Timestamp(*time)), *row));
+            let Some((rank, row)) = ranks.max() else { continue };
+            // The texts of a better example are parsed again for its frame.
+            let known = self.known.group(service, digest).filter(|id| self.groups[id].example.rank() >= rank);
+            let id = match known {
+                Some(id) => id,
+                None => {
+                    guard.spend(texts[2].len())?;
+                    let texts = texts.map(|text| if events.is_some() { json::unescaped(text) } else { text.into() });
+                    let id = self.parse(columns, row, rank.1.0, texts.each_ref().map(|text| &**text), held)?;
+                    self.known.remember(service, digest, id, guard);
+                    id
+                }
+            };
+            self.count(id, columns, &reports, held)?;
         }
         Ok(())
     }
@@ -248,29 +276,19 @@ impl Accumulator for Reader {
 
 impl Reader {
     pub(super) fn new(signal: Signal, noted: GroupNotes, application_packages: Arc<[Box<str>]>) -> Reader {
-        Reader { signal, groups: HashMap::default(), splitter: Splitter::default(), noted, application_packages }
+        let known = KnownTexts::default();
+        Reader { signal, groups: HashMap::default(), known, splitter: Splitter::default(), noted, application_packages }
     }
 
-    /// Adds the reports of one sender with equal texts, each with its time and its row.
-    fn note(
+    /// Adds to their group what the texts of one report tell, and returns the id of that group. It does not count the report.
+    fn parse(
         &mut self,
-        matches: &Matches<'_>,
-        reports: &[(i64, usize)],
+        columns: CheckedColumns<'_>,
+        row: usize,
+        time: i64,
         [reported_kind, message, stack]: [&str; 3],
         held: &mut HeldMemory<'_>,
-    ) -> Result<(), Stop> {
-        let columns = matches.columns();
-        let trace_ids = columns.trace_ids()?;
-        let severities = columns.severity()?;
-        let operations = match columns.spans() {
-            Some(spans) if self.noted == GroupNotes::FailedOperations => Some((spans.statuses()?, columns.body()?)),
-            Some(_) | None => None,
-        };
-        let best = reports.iter().max_by_key(|(time, row)| (TraceId::new(trace_ids[*row]).is_some(), *time));
-        if reported_kind.is_empty() && stack.is_empty() {
-            return Ok(());
-        }
-        let Some(&(time, row)) = best else { return Ok(()) };
+    ) -> Result<u64, Stop> {
         let stream = &columns.streams()[columns.stream_indexes()?[row] as usize];
         let stack = cut_stack(stack);
         let frame = innermost(stack, &self.application_packages);
@@ -279,7 +297,7 @@ impl Reader {
         let kind = cut(cause.map_or(reported_kind, |cause| cause.kind), NAME_BYTES_MAX);
         let message = cut(cause.map_or(message, |cause| cause.message), MESSAGE_BYTES_MAX);
         let service = stream.service_id();
-        let trace_id = TraceId::new(trace_ids[row]);
+        let trace_id = TraceId::new(columns.trace_ids()?[row]);
         let beginning = cut(message.lines().next().unwrap_or_default(), NAME_BYTES_MAX);
         let shape =
             if frame.is_some() { "" } else { self.splitter.split(beginning).map_or(beginning, |split| split.shape) };
@@ -316,6 +334,26 @@ impl Reader {
         } else {
             tally.types[signal].get_or_insert_with(|| kind.into());
         }
+        Ok(id)
+    }
+
+    /// Counts the reports of one sender in their group, each with its time and its row.
+    fn count(
+        &mut self,
+        id: u64,
+        columns: CheckedColumns<'_>,
+        reports: &[(i64, usize)],
+        held: &mut HeldMemory<'_>,
+    ) -> Result<(), Stop> {
+        let trace_ids = columns.trace_ids()?;
+        let severities = if self.signal == Signal::Logs { Some(columns.severity()?) } else { None };
+        let operations = match columns.spans() {
+            Some(spans) if self.noted == GroupNotes::FailedOperations => Some((spans.statuses()?, columns.body()?)),
+            Some(_) | None => None,
+        };
+        let tally = self.groups.get_mut(&id).expect("a group is added before its reports");
+        let Some(&(time, row)) = reports.first() else { return Ok(()) };
+        let stream = &columns.streams()[columns.stream_indexes()?[row] as usize];
         if let Some(version) = stream.resource_text(VERSION_FIELD).map(|version| cut(version, NAME_BYTES_MAX)) {
             let earliest = reports.iter().fold(time, |earliest, (time, _)| earliest.min(*time));
             let latest = reports.iter().fold(time, |latest, (time, _)| latest.max(*time));
@@ -328,7 +366,7 @@ impl Reader {
         held.take((2 * size_of::<Report>() * reports.len()) as u64)?;
         for &(time, row) in reports {
             tally.reports.push(Report { trace: trace_key(&trace_ids[row]), time });
-            if columns.signal() == Signal::Logs {
+            if let Some(severities) = severities {
                 tally.is_logged_error |= Severity(severities[row]).level() >= Some(Level::Error);
             }
             if let Some((statuses, names)) = operations

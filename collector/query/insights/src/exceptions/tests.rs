@@ -168,8 +168,8 @@ fn seal(signal: Signal, records: Vec<record_store::NewRecords>) -> Snapshot {
     store.snapshot(TENANT)
 }
 
-/// Requests of which one in `rarity` fails. Some log records have only a type, only a stack trace, or an unusual attribute.
-fn draw_requests(chance: &mut Chance, rarity: u64) -> Reports {
+/// Requests of which one in `rarity` fails. Some log records have only a type, or only a stack trace.
+fn draw_requests(chance: &mut Chance, rarity: usize) -> Reports {
     let mut all = Reports::default();
     for number in 0..1_200 {
         let mut request = Reports::default();
@@ -182,8 +182,10 @@ fn draw_requests(chance: &mut Chance, rarity: u64) -> Reports {
             log.attributes.clear();
         } else if chance.once_in(2) {
             log.attributes.remove(chance.index(2));
-        } else if chance.once_in(8) {
-            log.attributes.insert(0, (KEYS[2].into(), Value::Bytes([1].into())));
+        }
+        // This row group has stack traces both in the list and, if they have one, in their column.
+        if number == 500 {
+            log.attributes = vec![(KEYS[2].into(), Value::Bytes([1].into())), (KEYS[2].into(), text("a.Rare: x"))];
         }
         if !chance.once_in(rarity) {
             request_span = span("shop", "GET /", (1, 1, 0), 0, 5);
@@ -197,6 +199,25 @@ fn draw_requests(chance: &mut Chance, rarity: u64) -> Reports {
         all.spans.push(request_span);
     }
     all
+}
+
+#[test]
+fn repeated_texts_are_grouped_by_service_and_keep_the_newest_example() {
+    let stack = "a.Full: x\n\tat shop.Cart.pay(Cart.java:2)";
+    let mut logs = Vec::new();
+    for number in 0..60 {
+        let request = span(["cart", "stock", "stock"][number % 3], "GET /", (1, 1, 0), NOW.0, 5);
+        let mut log = Record { span: None, attributes: exception_attributes(stack), ..request };
+        log.position.time = Timestamp(NOW.0 - 60 + i64::try_from(number).unwrap());
+        // Only an old record has a trace, so it is the best example of its service.
+        log.trace_id = TraceId::new([u8::from(number == 3); 16]);
+        logs.push(log);
+    }
+    let request = ExceptionsRequest { range: TimeRange { start: Timestamp(NOW.0 - 60), end: NOW }, service: None };
+    let snapshots = [&query_testkit::build_sealed_snapshot(&logs), &RecordStore::new(Signal::Spans).snapshot(TENANT)];
+    let groups = exceptions(snapshots, &request, &unlimited_guard()).unwrap().groups;
+    let found = groups.iter().map(|group| (&*group.service, group.occurrences.len(), NOW.0 - group.example.time.0));
+    assert_eq!(Vec::from_iter(found), [("stock", 40, 1), ("cart", 20, 57)]);
 }
 
 #[test]
