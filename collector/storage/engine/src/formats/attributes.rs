@@ -142,32 +142,29 @@ impl<'a> RestColumn<'a> {
 
     /// The entries of consecutive records that have this key, in order.
     pub fn find_key(&self, rows: Range<usize>, key: &str) -> Vec<RowEntry> {
-        let mut found = Vec::new();
         let mut row = rows.start;
-        let mut add = |entry: usize| {
+        let all = self.entries_of_rows(rows);
+        let entries: Vec<usize> = if self.only_key == Some(key) {
+            all.collect()
+        } else if key.is_empty() || key.len() > SEARCHED_KEY_BYTES_MAX {
+            all.filter(|entry| self.key(*entry) == key).collect()
+        } else {
+            self.search_keys(all, key)
+        };
+        let mut found = Vec::with_capacity(entries.len());
+        for entry in entries {
             while entry_index(self.offsets[row + 1]) <= entry {
                 row += 1;
             }
             found.push(RowEntry { row, entry });
-        };
-        let entries = self.entries_of_rows(rows);
-        if self.only_key == Some(key) {
-            for entry in entries {
-                add(entry);
-            }
-        } else if key.is_empty() || key.len() > SEARCHED_KEY_BYTES_MAX {
-            for entry in entries.filter(|entry| self.key(*entry) == key) {
-                add(entry);
-            }
-        } else {
-            self.search_keys(entries, key, add);
         }
         found
     }
 
-    /// Calls back with the entries that have a key, which is not empty. One search through the bytes of all keys is several
-    /// times as quick as a comparison for each.
-    fn search_keys(&self, entries: Range<usize>, key: &str, mut found: impl FnMut(usize)) {
+    /// The entries that have a key, which is not empty. One search through the bytes of all keys is quicker than a comparison
+    /// for each.
+    fn search_keys(&self, entries: Range<usize>, key: &str) -> Vec<usize> {
+        let mut found = Vec::new();
         let finder = memmem::Finder::new(key);
         let start = |entry: usize| entry_index(self.keys.value_offsets()[entry]);
         let bytes = &self.keys.value_data()[..start(entries.end)];
@@ -179,10 +176,11 @@ impl<'a> RestColumn<'a> {
             }
             // The bytes may also be a part of a longer key, or span two keys.
             if start(entry) == position && start(entry + 1) == position + key.len() {
-                found(entry);
+                found.push(entry);
             }
             entry += 1;
         }
+        found
     }
 
     /// How many entries all records have here.

@@ -226,7 +226,7 @@ impl StoredGroup {
         if !self.has_typed_values(key) {
             return self.rows_with_attribute(key);
         }
-        if self.with_inventory(|inventory| inventory.attributes.may_have(key))? {
+        if self.may_have_in_list(key) {
             return None;
         }
         // A separate handle, or a query would keep the files of all its parts open.
