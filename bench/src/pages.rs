@@ -53,7 +53,7 @@ pub(crate) fn pages(subjects: &PageSubjects) -> Vec<Page> {
     let rate = percent_encoded("sum by (job) (rate(http_requests_total[1h]))");
     let pages = [
         ("Services", "/services", "services?".to_owned()),
-        ("Service", "/spans/", format!("service/{busy}?")),
+        ("Service", "/operations", format!("service/{busy}?")),
         ("Incident", "/diff/side", format!("incident/{failing}?")),
         ("Logs", "/logs/", "logs?".to_owned()),
         ("Logs, errors of a quiet service", "/logs/", format!("logs?q=service:{quiet}+level:error")),
