@@ -78,7 +78,8 @@ test('a release leaks memory: one click says so, and a second shows the instance
   await keepPictures(browser, 'incident', page.url(), '.pair li');
   await page.getByRole('link', { name: 'View instances' }).click();
   await shown(page, '.instances tbody tr:first-child').toMatch(/3\.3\.0[^]*of 512 MiB[^]*\d, out of memory/);
-  await shown(page, '.neighbours').toMatch(/Callers \d\d:\d\d.*\s+gateway[^]*% errors/);
+  // A range across midnight has dates.
+  await shown(page, '.neighbours').toMatch(/Callers (\d+ \w{3} )?\d\d:\d\d.*\s+gateway[^]*% errors/);
   await keepPictures(browser, 'service', `${MEMORY_LEAK}/ui/service/thumbs`, '.instances');
   expect(troubles).toEqual([]);
   await context.close();
