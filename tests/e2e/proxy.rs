@@ -1,6 +1,8 @@
 //! Outgoing requests through a real tinyproxy.
 //!
-//! Loopback addresses are never proxied, so the tests use host names, which nss_wrapper resolves from a file.
+//! Loopback addresses are never proxied, so the tests use host names, which nss_wrapper resolves from a file. When two
+//! threads make the first lookups of a process at once, nss_wrapper 1.1.12 can lose a name for good. So each process
+//! has one destination.
 
 use crate::forward::send;
 use serde_json::json;
@@ -111,14 +113,15 @@ fn plain_http_is_proxied_except_for_no_proxy_and_loopback_and_waits_out_an_outag
     let proxy = Proxy::start();
     let address = reserve_address().unwrap();
     let hosts = [("central", "central.test"), ("direct", "direct.test"), ("local", "127.0.0.1")];
-    let forward =
-        hosts.map(|(name, host)| json!({ "name": name, "endpoint": format!("http://{host}:{}", address.port()) }));
-    let edge =
-        proxy.edge(&[proxy.variable("http_proxy", PASSWORD), "NO_PROXY=direct.test".to_owned()], &json!(forward));
-    wait_for_text("500 Internal Server Error", || forward_status(&edge));
+    let variables = [proxy.variable("http_proxy", PASSWORD), "NO_PROXY=direct.test".to_owned()];
+    let edges = hosts.map(|(name, host)| {
+        let endpoint = format!("http://{host}:{}", address.port());
+        proxy.edge(&variables, &json!([{ "name": name, "endpoint": endpoint }]))
+    });
+    wait_for_text("500 Internal Server Error", || forward_status(&edges[0]));
     let _central = proxy.central(Some(address), "");
-    for (name, host) in hosts {
-        wait_forwarded(&edge, name);
+    for ((name, host), edge) in hosts.into_iter().zip(&edges) {
+        wait_forwarded(edge, name);
         assert_eq!(proxy.log().contains(&format!("POST http://{host}")), name == "central");
     }
 }
