@@ -16,8 +16,8 @@ pub use regex::regex;
 
 use basics::Timestamp;
 use model::{
-    Amount, BodyPath, Comparison, Field, Filter, IpRange, Level, Literal, Record, RecordField, RecordPosition,
-    Severity, Signal, SpanId, Stream, Term, TextTarget, TraceId, Value, Wildcard,
+    Amount, BodyPath, Comparison, Field, Filter, IpRange, Level, Literal, RangeEnd, Record, RecordField,
+    RecordPosition, Severity, Signal, SpanId, Stream, Term, TextTarget, TraceId, Value, Wildcard,
 };
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -360,6 +360,29 @@ fn compare() -> impl Strategy<Value = Filter> {
     )
 }
 
+/// A range whose ends are of one kind. Most are not empty.
+fn range() -> impl Strategy<Value = Filter> {
+    let amount = || select(AMOUNTS).prop_map(|text| Literal::Amount(Amount::parse(text).expect("an amount")));
+    let literals = prop_oneof![
+        3 => (int(), int()).prop_map(|(one, other)| [one.min(other), one.max(other)].map(Literal::Int)),
+        1 => (int(), -1e3..1e3).prop_map(|(from, to)| [Literal::Int(from), Literal::Number(to)]),
+        2 => [string(), string()].prop_map(|mut texts| {
+            texts.sort();
+            texts.map(|text| Literal::Text(text.into()))
+        }),
+        1 => [amount(), amount()],
+    ];
+    let lower = select(&[Comparison::Greater, Comparison::GreaterOrEqual][..]);
+    let upper = select(&[Comparison::Less, Comparison::LessOrEqual][..]);
+    let field = field().prop_filter("the field can hold a list", |field| {
+        matches!(field, Field::Body | Field::BodyPath(_) | Field::Attribute(_) | Field::Scoped(..))
+    });
+    (field, lower, upper, literals).prop_map(|(field, lower, upper, [from, to])| {
+        let ends = [RangeEnd { comparison: lower, literal: from }, RangeEnd { comparison: upper, literal: to }];
+        Filter::Range { field, ends: Box::new(ends) }
+    })
+}
+
 /// A filter without And, Or and Not.
 pub fn simple_filter() -> impl Strategy<Value = Filter> {
     let target = prop_oneof![
@@ -380,6 +403,7 @@ pub fn simple_filter() -> impl Strategy<Value = Filter> {
         2 => (valued(), ip_range()).prop_map(|(field, range)| Filter::InIpRange { field, range }),
         2 => field().prop_map(Filter::Exists),
         4 => compare(),
+        2 => range(),
     ]
 }
 

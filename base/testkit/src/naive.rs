@@ -57,7 +57,12 @@ pub fn matches(filter: &Filter, record: &Record) -> bool {
         Filter::Equals { field, value } => field_values(field, record).iter().any(|found| equals(found, value)),
         Filter::Exists(Field::Time) => true,
         Filter::Exists(field) => !field_values(field, record).is_empty(),
-        Filter::Compare { field, comparison, literal } => compares(field, *comparison, literal, record),
+        Filter::Compare { field, comparison, literal } => {
+            compares(field, *comparison, literal, record, &elements(field, record))
+        }
+        Filter::Range { field, ends } => elements(field, record)
+            .chunks(1)
+            .any(|element| ends.iter().all(|end| compares(field, end.comparison, &end.literal, record, element))),
     }
 }
 
@@ -256,13 +261,17 @@ fn is_same_number(value: &Value, text: &str) -> bool {
     Literal::number(text).is_some_and(|literal| number_ordering(value, &literal) == Some(Ordering::Equal))
 }
 
-/// Whether one of the field's values stands so to the literal. What cannot be compared does not.
-fn compares(field: &Field, comparison: Comparison, literal: &Literal, record: &Record) -> bool {
-    let is_so = |ordering: Option<Ordering>| ordering.is_some_and(|ordering| stands_in(ordering, comparison));
-    let values: Vec<Value> = field_values(field, record)
+/// The values of a field, with each array replaced by its elements.
+fn elements(field: &Field, record: &Record) -> Vec<Value> {
+    field_values(field, record)
         .into_iter()
         .flat_map(|value| if let Value::Array(elements) = value { elements } else { vec![value] })
-        .collect();
+        .collect()
+}
+
+/// Whether one of the values has this relation to the literal. One that cannot be compared does not.
+fn compares(field: &Field, comparison: Comparison, literal: &Literal, record: &Record, values: &[Value]) -> bool {
+    let is_so = |ordering: Option<Ordering>| ordering.is_some_and(|ordering| stands_in(ordering, comparison));
     match (field, literal) {
         (Field::Time, Literal::Time(time)) => is_so(Some(record.position.time.cmp(time))),
         (Field::Record(RecordField::ObservedTime), Literal::Time(time)) => is_so(Some(record.observed.cmp(time))),

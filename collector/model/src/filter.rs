@@ -107,6 +107,30 @@ pub enum Filter {
         /// The right-hand side.
         literal: Literal,
     },
+    /// One value of the field passes both comparisons. Two of [`Filter::Compare`] would also match an array that has one
+    /// element for each.
+    Range {
+        /// The field.
+        field: Field,
+        /// The lower and the upper end. Both are numbers, amounts or texts.
+        ends: Box<[RangeEnd; 2]>,
+    },
+}
+
+/// One end of a [`Filter::Range`].
+#[derive(Debug, Clone, PartialEq)]
+pub struct RangeEnd {
+    /// The relation: value `comparison` literal.
+    pub comparison: Comparison,
+    /// The right-hand side.
+    pub literal: Literal,
+}
+
+impl RangeEnd {
+    /// The comparison of a field with this end alone.
+    pub fn to_filter(&self, field: &Field) -> Filter {
+        Filter::Compare { field: field.clone(), comparison: self.comparison, literal: self.literal.clone() }
+    }
 }
 
 /// Where a term is looked for.
@@ -168,7 +192,8 @@ impl Filter {
             | Filter::OneOf { field, .. }
             | Filter::InIpRange { field, .. }
             | Filter::Exists(field)
-            | Filter::Compare { field, .. } => test(Some(field)),
+            | Filter::Compare { field, .. }
+            | Filter::Range { field, .. } => test(Some(field)),
         }
     }
 }

@@ -50,7 +50,7 @@ pub use filter::body_path::BodyPath;
 pub use filter::ip_range::IpRange;
 pub use filter::path;
 pub use filter::wildcard::Wildcard;
-pub use filter::{AttributeScope, Comparison, Field, Filter, Literal, RecordField, Term, TextTarget};
+pub use filter::{AttributeScope, Comparison, Field, Filter, Literal, RangeEnd, RecordField, Term, TextTarget};
 pub use histogram::{
     BoundsMatch, Bucket, BucketLayout, BucketRange, HISTOGRAM_SCALES, MixedLayouts, NativeHistogram, ResetHint,
     coarser_index, exponential_bound, exponential_index,

@@ -45,7 +45,8 @@ impl FilterFields {
             | Filter::OneOf { field, .. }
             | Filter::InIpRange { field, .. }
             | Filter::Exists(field)
-            | Filter::Compare { field, .. } => self.fields.push(field.clone()),
+            | Filter::Compare { field, .. }
+            | Filter::Range { field, .. } => self.fields.push(field.clone()),
         }
     }
 }

@@ -201,7 +201,8 @@ fn has_regex(filter: &Filter) -> bool {
         | Filter::InIpRange { .. }
         | Filter::Equals { .. }
         | Filter::Exists(_)
-        | Filter::Compare { .. } => false,
+        | Filter::Compare { .. }
+        | Filter::Range { .. } => false,
     }
 }
 

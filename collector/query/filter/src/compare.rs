@@ -27,12 +27,19 @@ pub(crate) fn holds(comparison: Comparison, ordering: Ordering) -> bool {
 pub(crate) struct CompareNumber {
     pub(crate) comparison: Comparison,
     pub(crate) literal: Number,
+    /// The upper end of a range, which the same value must pass.
+    pub(crate) upper: Option<Box<CompareNumber>>,
     pub(crate) memo: Box<Memo>,
 }
 
 impl CompareNumber {
     #[inline(always)]
     fn number(&self, number: Number) -> bool {
+        self.passes_end(number) && self.upper.as_ref().is_none_or(|upper| upper.passes_end(number))
+    }
+
+    #[inline(always)]
+    fn passes_end(&self, number: Number) -> bool {
         number.compare(self.literal).is_some_and(|ordering| holds(self.comparison, ordering))
     }
 }
@@ -66,6 +73,8 @@ impl ValueTest for CompareNumber {
 pub(crate) struct CompareAmount {
     pub(crate) comparison: Comparison,
     pub(crate) literal: Amount,
+    /// The upper end of a range, which the same value must pass.
+    pub(crate) upper: Option<Box<CompareAmount>>,
     pub(crate) memo: Box<Memo>,
 }
 
@@ -73,8 +82,12 @@ impl CompareAmount {
     /// Decides a duration in nanoseconds.
     #[expect(clippy::cast_precision_loss, reason = "exact up to 104 days")]
     pub(crate) fn nanos(&self, nanos: i64) -> bool {
-        let ordering = (nanos as f64).partial_cmp(&self.literal.quantity);
-        self.literal.kind == AmountKind::Duration && ordering.is_some_and(|ordering| holds(self.comparison, ordering))
+        self.passes_end(Amount { kind: AmountKind::Duration, quantity: nanos as f64 })
+    }
+
+    fn passes_end(&self, amount: Amount) -> bool {
+        let ordering = amount.quantity.partial_cmp(&self.literal.quantity);
+        amount.kind == self.literal.kind && ordering.is_some_and(|ordering| holds(self.comparison, ordering))
     }
 }
 
@@ -85,9 +98,8 @@ impl ValueTest for CompareAmount {
     }
 
     fn text(&self, text: &str) -> bool {
-        let found = Amount::parse(text).filter(|found| found.kind == self.literal.kind);
-        let ordering = found.and_then(|found| found.quantity.partial_cmp(&self.literal.quantity));
-        ordering.is_some_and(|ordering| holds(self.comparison, ordering))
+        let Some(amount) = Amount::parse(text) else { return false };
+        self.passes_end(amount) && self.upper.as_ref().is_none_or(|upper| upper.passes_end(amount))
     }
 }
 
@@ -96,12 +108,14 @@ impl ValueTest for CompareAmount {
 pub(crate) struct CompareText {
     pub(crate) comparison: Comparison,
     pub(crate) literal: Box<str>,
+    /// The upper end of a range, which the same value must pass.
+    pub(crate) upper: Option<Box<CompareText>>,
 }
 
 impl ValueTest for CompareText {
     /// UTF-8 sorts by its bytes as by its code points.
     fn text(&self, text: &str) -> bool {
-        holds(self.comparison, text.cmp(&self.literal))
+        holds(self.comparison, text.cmp(&self.literal)) && self.upper.as_ref().is_none_or(|upper| upper.text(text))
     }
 
     fn id(&self, id: &[u8]) -> bool {

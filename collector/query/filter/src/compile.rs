@@ -13,7 +13,7 @@ use crate::error::QueryError;
 use crate::limits::{FILTER_CONDITIONS_MAX, FILTER_DEPTH_MAX};
 use basics::Timestamp;
 use model::limits::{LIST_VALUES_MAX, REGEXES_MAX, WILDCARD_STARS_MAX};
-use model::{Comparison, Field, Filter, Literal, RecordField, TextTarget, TimeRange};
+use model::{Comparison, Field, Filter, Literal, RangeEnd, RecordField, TextTarget, TimeRange};
 
 /// Compiles a filter.
 pub(crate) fn compile(filter: &Filter) -> Result<Node, QueryError> {
@@ -48,7 +48,8 @@ impl Compiler {
             | Filter::OneOf { .. }
             | Filter::InIpRange { .. }
             | Filter::Exists(_)
-            | Filter::Compare { .. } => {
+            | Filter::Compare { .. }
+            | Filter::Range { .. } => {
                 self.count(filter)?;
                 let by_label =
                     ServiceLabelTest::from_filter(filter).map(|test| Node::Condition(Condition::ServiceLabel(test)));
@@ -136,6 +137,7 @@ fn condition(filter: &Filter) -> Result<Node, QueryError> {
         Filter::Exists(Field::Time) => return Ok(Node::All),
         Filter::Exists(field) => Condition::Exists(field.clone()),
         Filter::Compare { field, comparison, literal } => return Ok(comparing(field, *comparison, literal)),
+        Filter::Range { field, ends } => return Ok(range(field, ends)),
         Filter::All | Filter::And(_) | Filter::Or(_) | Filter::Not(_) => {
             unreachable!("the caller has looked into these")
         }
@@ -161,7 +163,7 @@ fn comparing(field: &Field, comparison: Comparison, literal: &Literal) -> Node {
             Condition::Observed { comparison, nanos: time.0 }
         }
         (Field::Record(RecordField::Duration), Literal::Amount(literal)) => {
-            Condition::Duration(CompareAmount { comparison, literal: *literal, memo: Box::default() })
+            Condition::Duration(CompareAmount { comparison, literal: *literal, upper: None, memo: Box::default() })
         }
         (Field::Level, Literal::Level(literal)) => {
             Condition::Level(BySeverity::new(|level| holds(comparison, level.cmp(literal))))
@@ -170,19 +172,40 @@ fn comparing(field: &Field, comparison: Comparison, literal: &Literal) -> Node {
         | (_, Literal::Time(_) | Literal::Level(_)) => return Node::Nothing,
         (_, Literal::Amount(literal)) => Condition::CompareAmount(
             field.clone(),
-            CompareAmount { comparison, literal: *literal, memo: Box::default() },
+            CompareAmount { comparison, literal: *literal, upper: None, memo: Box::default() },
         ),
         (_, Literal::Text(text)) => {
-            Condition::CompareText(field.clone(), CompareText { comparison, literal: text.clone() })
+            Condition::CompareText(field.clone(), CompareText { comparison, literal: text.clone(), upper: None })
         }
         (_, Literal::Number(_) | Literal::Int(_)) => match Number::from_literal(literal) {
-            Some(literal) => {
-                Condition::CompareNumber(field.clone(), CompareNumber { comparison, literal, memo: Box::default() })
-            }
+            Some(literal) => Condition::CompareNumber(
+                field.clone(),
+                CompareNumber { comparison, literal, upper: None, memo: Box::default() },
+            ),
             None => return Node::Nothing,
         },
     };
     Node::Condition(condition)
+}
+
+/// Joins the ends into one test, so that the same element of an array has to pass both.
+fn range(field: &Field, ends: &[RangeEnd; 2]) -> Node {
+    let [mut lower, upper] = ends.each_ref().map(|end| comparing(field, end.comparison, &end.literal));
+    let (Node::Condition(joined), Node::Condition(added)) = (&mut lower, &upper) else { return Node::Nothing };
+    match (joined, added) {
+        (Condition::CompareNumber(_, test), Condition::CompareNumber(_, upper)) => {
+            test.upper = Some(Box::new(upper.clone()));
+        }
+        (Condition::CompareAmount(_, test), Condition::CompareAmount(_, upper)) => {
+            test.upper = Some(Box::new(upper.clone()));
+        }
+        (Condition::CompareText(_, test), Condition::CompareText(_, upper)) => {
+            test.upper = Some(Box::new(upper.clone()));
+        }
+        // A time, a level or a span's duration has only one value.
+        _ => return all_of(vec![lower, upper]),
+    }
+    lower
 }
 
 /// Roughly how long a condition takes for each record, to put the cheap ones first.

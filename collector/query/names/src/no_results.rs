@@ -282,7 +282,8 @@ pub fn filter_field(filter: &Filter) -> Option<&Field> {
         | Filter::OneOf { field, .. }
         | Filter::InIpRange { field, .. }
         | Filter::Exists(field)
-        | Filter::Compare { field, .. } => Some(field),
+        | Filter::Compare { field, .. }
+        | Filter::Range { field, .. } => Some(field),
         _ => None,
     }
 }
@@ -299,7 +300,8 @@ fn about(filter: &Filter, other: &Field) -> Filter {
         | Filter::OneOf { field, .. }
         | Filter::InIpRange { field, .. }
         | Filter::Exists(field)
-        | Filter::Compare { field, .. } => *field = other.clone(),
+        | Filter::Compare { field, .. }
+        | Filter::Range { field, .. } => *field = other.clone(),
         _ => {}
     }
     filter

@@ -5,7 +5,7 @@ use crate::error::SearchLangError;
 use crate::ip;
 use crate::scanner::{Scanner, Word, quote};
 use crate::value;
-use model::{Comparison, Field, Filter, Literal, Present};
+use model::{Comparison, Field, Filter, Literal, Present, RangeEnd, RecordField};
 
 /// Reads a range; the scanner is at its opening bracket. `*` as an end leaves that side open.
 pub(crate) fn range(scanner: &mut Scanner<'_>, field: &Field, present: Present) -> Result<Filter, SearchLangError> {
@@ -36,8 +36,32 @@ pub(crate) fn range(scanner: &mut Scanner<'_>, field: &Field, present: Present) 
             let message = "a range cannot mix a number and text";
             Err(SearchLangError::new(start..scanner.at(), message))
         }
-        (Some(from), Some(to)) => Ok(Filter::And(vec![from, to])),
+        (Some(from), Some(to)) => Ok(join_ends(field, [from, to])),
     }
+}
+
+/// Joins the comparisons with both ends. Where a field can hold a list, one element has to pass both.
+fn join_ends(field: &Field, comparisons: [Filter; 2]) -> Filter {
+    let may_be_list = matches!(
+        field,
+        Field::Body
+            | Field::BodyPath(_)
+            | Field::Attribute(_)
+            | Field::Scoped(..)
+            | Field::Record(RecordField::Message)
+    );
+    if may_be_list
+        && let [Some(from), Some(to)] = comparisons.each_ref().map(range_end)
+        && matches!(from.literal, Literal::Amount(_)) == matches!(to.literal, Literal::Amount(_))
+    {
+        return Filter::Range { field: field.clone(), ends: Box::new([from, to]) };
+    }
+    Filter::And(comparisons.into())
+}
+
+fn range_end(filter: &Filter) -> Option<RangeEnd> {
+    let Filter::Compare { comparison, literal, .. } = filter else { return None };
+    Some(RangeEnd { comparison: *comparison, literal: literal.clone() })
 }
 
 /// Builds the comparison for one end of a range. An open end needs none.

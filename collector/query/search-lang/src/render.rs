@@ -57,6 +57,12 @@ pub fn render(filter: &Filter, signal: Signal) -> Option<String> {
         Filter::Compare { field, comparison, literal } => {
             Some(format!("{}{}{}", spell_field(field, signal), sign(*comparison), render_literal(*comparison, literal)))
         }
+        Filter::Range { field, ends } => {
+            let open = if ends[0].comparison == Comparison::GreaterOrEqual { '[' } else { '{' };
+            let close = if ends[1].comparison == Comparison::LessOrEqual { ']' } else { '}' };
+            let [from, to] = ends.each_ref().map(|end| render_literal(end.comparison, &end.literal));
+            Some(format!("{}:{open}{from} TO {to}{close}", spell_field(field, signal)))
+        }
     }
 }
 

@@ -295,7 +295,10 @@ impl<'a> Translator<'a> {
     /// A level has a name, and may have the text that its sender wrote.
     fn for_level(&mut self, filter: &Filter, bound: Bound) -> Option<String> {
         let by_name = self.for_numbers(filter, "severity", NUMBERS, |row| &mut row.severity)?;
-        if bound == Bound::Surely || self.signal == Signal::Spans || matches!(filter, Filter::Compare { .. }) {
+        if bound == Bound::Surely
+            || self.signal == Signal::Spans
+            || matches!(filter, Filter::Compare { .. } | Filter::Range { .. })
+        {
             return Some(by_name);
         }
         let RequiredWords { words, pieces } = needed_by(filter);
@@ -356,11 +359,9 @@ impl<'a> Translator<'a> {
                     if has_number { format!("> {STR}") } else { format!(">= {NESTED}") }
                 )
             }
-            (Filter::Compare { comparison, literal: Literal::Number(number), .. }, _) => {
-                self.number_compared(*comparison, *number)
-            }
-            (Filter::Compare { comparison, literal: Literal::Int(whole), .. }, _) => {
-                self.number_compared(*comparison, *whole as f64)
+            (Filter::Compare { comparison, literal, .. }, _) => self.number_compared(*comparison, literal),
+            (Filter::Range { ends, .. }, _) => {
+                all_of(ends.iter().map(|end| self.number_compared(end.comparison, &end.literal)))
             }
             _ => ALL.to_owned(),
         };
@@ -387,7 +388,12 @@ impl<'a> Translator<'a> {
     }
 
     /// A value that ClickHouse does not read as a number may be a list of them.
-    fn number_compared(&mut self, comparison: Comparison, number: f64) -> String {
+    fn number_compared(&mut self, comparison: Comparison, literal: &Literal) -> String {
+        let number = match literal {
+            Literal::Number(number) => *number,
+            Literal::Int(whole) => *whole as f64,
+            Literal::Text(_) | Literal::Amount(_) | Literal::Time(_) | Literal::Level(_) => return ALL.to_owned(),
+        };
         format!("ifNull({}, 1)", self.compared("toFloat64OrNull(value)", comparison, number, Bound::Maybe))
     }
 
@@ -445,7 +451,8 @@ pub(crate) fn filter_fields(filter: &Filter) -> Vec<&Field> {
         | Filter::OneOf { field, .. }
         | Filter::InIpRange { field, .. }
         | Filter::Exists(field)
-        | Filter::Compare { field, .. } => vec![field],
+        | Filter::Compare { field, .. }
+        | Filter::Range { field, .. } => vec![field],
     }
 }
 

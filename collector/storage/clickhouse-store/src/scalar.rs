@@ -31,6 +31,10 @@ impl<'a> Scalar<'a> {
             Filter::Equals { value, .. } => Some(self.equals(std::slice::from_ref(value), parameters)),
             Filter::OneOf { values, .. } => Some(self.equals(values, parameters)),
             Filter::Compare { comparison, literal, .. } => self.compare(*comparison, literal, parameters),
+            Filter::Range { ends, .. } => {
+                let [lower, upper] = ends.each_ref().map(|end| self.compare(end.comparison, &end.literal, parameters));
+                Some(format!("({} AND {})", lower?, upper?))
+            }
             Filter::InIpRange { range, .. } => self.in_range(range, parameters),
             Filter::Text { .. } | Filter::Exact { .. } | Filter::Wildcard { .. } | Filter::Regex { .. } => {
                 self.search(filter, parameters)

@@ -187,7 +187,7 @@ fn search_panel(
         conditions.push(Filter::Exists(field.clone()));
     }
     widen_buckets(&mut pipes, range);
-    let filter = conditions::with_qualified_services(Filter::And(conditions));
+    let filter = conditions::rewrite(Filter::And(conditions));
     let Translation { query, period, unit, notes } = match signal {
         Signal::Logs => loki::translate(panel, &filter, &pipes)?,
         Signal::Spans => tempo::translate(panel, &filter, &pipes)?,

@@ -53,6 +53,10 @@ fn verdict(filter: &Filter, columns: &[(String, Role)], tests_count: &mut bool) 
             return if all.contains(&Some(decisive)) { Some(decisive) } else { is_known.then_some(!decisive) };
         }
         Filter::Not(inner) => return verdict(inner, columns, tests_count).map(|holds| !holds),
+        Filter::Range { field, ends } => {
+            let comparisons = ends.each_ref().map(|end| end.to_filter(field));
+            return verdict(&Filter::And(comparisons.into()), columns, tests_count);
+        }
         Filter::Equals { field, value } => (field, is_zero(value)),
         Filter::OneOf { field, values } => (field, values.iter().any(|value| is_zero(value))),
         Filter::Text { target: TextTarget::Field(field), term } => (field, is_zero(&term.text)),

@@ -117,6 +117,7 @@ fn body_filter() -> impl Strategy<Value = Filter> {
             | Filter::OneOf { field, .. }
             | Filter::InIpRange { field, .. }
             | Filter::Compare { field, .. }
+            | Filter::Range { field, .. }
             | Filter::Exists(field) => *field = new,
             Filter::All | Filter::And(_) | Filter::Or(_) | Filter::Not(_) => return Filter::Exists(new),
         }

@@ -76,6 +76,7 @@ impl KnownFacts {
             | Filter::OneOf { field, .. }
             | Filter::InIpRange { field, .. }
             | Filter::Compare { field, .. }
+            | Filter::Range { field, .. }
             | Filter::Exists(field) => field,
         };
         self.fields.insert(match field {

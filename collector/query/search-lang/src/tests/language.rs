@@ -93,13 +93,13 @@ fn spaces_may_stand_around_comparisons() {
 
 #[test]
 fn ranges_take_their_ends_in_or_leave_them_out() {
-    check("code:[400 TO 499]", "([code] >= 400 & [code] <= 499)");
-    check("code:{400 TO 500}", "([code] > 400 & [code] < 500)");
-    check("code:[400 TO 500}", "([code] >= 400 & [code] < 500)");
+    check("code:[400 TO 499]", "[code] >= 400 and <= 499");
+    check("code:{400 TO 500}", "[code] > 400 and < 500");
+    check("code:[400 TO 500}", "[code] >= 400 and < 500");
     check("code:[ 400 TO * ]", "[code] >= 400");
     check("code:{* TO 5}", "[code] < 5");
     check("code:[* TO *]", "[code] exists");
-    check(r#"name:["a b" TO c]"#, r#"([name] >= "a b" & [name] <= "c")"#);
+    check(r#"name:["a b" TO c]"#, r#"[name] >= "a b" and <= "c""#);
     check("level:[warn TO fatal]", "(level >= warn & level <= fatal)");
     check("time:[-1h TO now]", "(time >= 2026-11-24T09:30:00Z & time <= 2026-11-24T10:30:00Z)");
 }
@@ -108,7 +108,7 @@ fn ranges_take_their_ends_in_or_leave_them_out() {
 fn a_group_gives_its_field_to_every_value() {
     check("level:(warn OR error)", r#"(level is "warn" | level is "error")"#);
     check(r#"user:(anna -"b c" d*)"#, r#"([user] has "anna" & not [user] has "b c" & [user] has "d"*)"#);
-    check("code:(>=500 OR [400 TO 404] OR 7)", r#"([code] >= 500 | ([code] >= 400 & [code] <= 404) | [code] has "7")"#);
+    check("code:(>=500 OR [400 TO 404] OR 7)", r#"([code] >= 500 | [code] >= 400 and <= 404 | [code] has "7")"#);
     check("user=(anna OR bob)", r#"([user] is "anna" | [user] is "bob")"#);
     check("user!=(anna OR bob)", r#"not ([user] is "anna" | [user] is "bob")"#);
     check("host:(a:80 OR (b:80 c))", r#"([host] has "a:80" | ([host] has "b:80" & [host] has "c"))"#);
@@ -187,7 +187,7 @@ fn days_and_times_are_those_of_the_zone_that_is_meant() {
 #[test]
 fn amounts_have_units_and_texts_have_quotes() {
     check("took>=1s", "[took] >= 1s");
-    check("size:[1MiB TO 5MB]", "([size] >= 1MiB & [size] <= 5MB)");
+    check("size:[1MiB TO 5MB]", "[size] >= 1MiB and <= 5MB");
     check(r#"took>="1s""#, r#"[took] >= "1s""#);
     check("version>v1.2", r#"[version] > "v1.2""#);
 }

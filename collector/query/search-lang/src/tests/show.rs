@@ -25,6 +25,11 @@ pub(super) fn show(filter: &Filter) -> String {
         Filter::Compare { field, comparison, literal } => {
             format!("{} {} {}", name(field), sign(*comparison), show_literal(literal))
         }
+        Filter::Range { field, ends } => {
+            let [from, to] =
+                ends.each_ref().map(|end| format!("{} {}", sign(end.comparison), show_literal(&end.literal)));
+            format!("{} {from} and {to}", name(field))
+        }
     }
 }
 

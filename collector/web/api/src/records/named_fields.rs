@@ -24,7 +24,8 @@ pub(crate) fn from_filter(filter: &Filter, fields: &mut Vec<Field>) {
         | Filter::OneOf { field, .. }
         | Filter::InIpRange { field, .. }
         | Filter::Exists(field)
-        | Filter::Compare { field, .. } => note(field, fields),
+        | Filter::Compare { field, .. }
+        | Filter::Range { field, .. } => note(field, fields),
         Filter::All | Filter::Not(_) => {}
     }
 }

@@ -35,7 +35,12 @@ pub(super) fn simple_test(filter: &Filter) -> Option<(Option<&Field>, Test)> {
         }
         Filter::Exists(field) => (Some(field), Test::Exists),
         Filter::Compare { field, comparison, literal } => (Some(field), comparison_test(*comparison, literal)?),
-        Filter::All | Filter::And(_) | Filter::Or(_) | Filter::Not(_) | Filter::InIpRange { .. } => return None,
+        Filter::All
+        | Filter::And(_)
+        | Filter::Or(_)
+        | Filter::Not(_)
+        | Filter::InIpRange { .. }
+        | Filter::Range { .. } => return None,
     };
     Some((field, test))
 }
@@ -49,12 +54,16 @@ pub(super) fn conjuncts(filter: &Filter) -> Vec<&Filter> {
     }
 }
 
-/// Lets `service:cart.shop` also match the service `cart` in the namespace `shop`, which only an equality does in both languages.
-pub(super) fn with_qualified_services(filter: Filter) -> Filter {
+/// Rewrites the conditions that both languages lack.
+///
+/// A range becomes two comparisons. `service:cart.shop` gets an equality, so that it also matches the service `cart` in the
+/// namespace `shop`.
+pub(super) fn rewrite(filter: Filter) -> Filter {
     match filter {
-        Filter::And(parts) => Filter::And(parts.into_iter().map(with_qualified_services).collect()),
-        Filter::Or(parts) => Filter::Or(parts.into_iter().map(with_qualified_services).collect()),
-        Filter::Not(inner) => Filter::Not(Box::new(with_qualified_services(*inner))),
+        Filter::And(parts) => Filter::And(parts.into_iter().map(rewrite).collect()),
+        Filter::Or(parts) => Filter::Or(parts.into_iter().map(rewrite).collect()),
+        Filter::Not(inner) => Filter::Not(Box::new(rewrite(*inner))),
+        Filter::Range { field, ends } => Filter::And(ends.iter().map(|end| end.to_filter(&field)).collect()),
         Filter::Text { ref target, ref term }
             if target_field(target) == Some(&Field::Service) && term.text.contains(['.', '/']) =>
         {
