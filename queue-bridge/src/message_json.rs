@@ -20,6 +20,10 @@ use std::borrow::Borrow;
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct MessageBody<M>(pub(crate) M);
 
+/// Like [`MessageBody`], without the payload.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct MessageHead<'m>(pub(crate) &'m Message);
+
 /// A message of a topic.
 #[derive(Deserialize, JsonSchema)]
 #[schemars(rename = "Message")]
@@ -50,8 +54,8 @@ pub struct MessageFields {
 
 /// Writes a payload as `data` or `data_base64`, as in CloudEvents.
 pub(crate) fn write_data<M: SerializeMap>(map: &mut M, message: &Message) -> Result<(), M::Error> {
-    let payload = message.payload();
-    let text = simdutf8::basic::from_utf8(&payload).ok();
+    let payload = message.payload_bytes();
+    let text = simdutf8::basic::from_utf8(payload).ok();
     if let Some(text) = text
         && is_json(message.content_type())
         && let Ok(raw) = serde_json::from_str::<&RawValue>(text.trim())
@@ -60,7 +64,7 @@ pub(crate) fn write_data<M: SerializeMap>(map: &mut M, message: &Message) -> Res
     }
     match text.filter(|text| is_readable(text)) {
         Some(text) => map.serialize_entry("data", text),
-        None => map.serialize_entry("data_base64", &Base64(&payload)),
+        None => map.serialize_entry("data_base64", &Base64(payload)),
     }
 }
 
@@ -89,23 +93,36 @@ pub(crate) fn is_json(content_type: &str) -> bool {
 
 impl<M: Borrow<Message>> Serialize for MessageBody<M> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let message: &Message = self.0.borrow();
         let mut map = serializer.serialize_map(None)?;
-        map.serialize_entry("id", message.id())?;
-        map.serialize_entry("sequence", &message.sequence())?;
-        map.serialize_entry("published_at", &message.published_at().to_string())?;
-        map.serialize_entry("content_type", message.content_type())?;
-        if let Some(key) = message.ordering_key() {
-            map.serialize_entry("ordering_key", key)?;
-        }
-        let headers = message.headers().into_iter().map(|(name, value)| (public_header_name(name), header_json(value)));
-        let headers: Map<String, Value> = headers.collect();
-        if !headers.is_empty() {
-            map.serialize_entry("headers", &headers)?;
-        }
-        write_data(&mut map, message)?;
+        write_metadata(&mut map, self.0.borrow())?;
+        write_data(&mut map, self.0.borrow())?;
         map.end()
     }
+}
+
+impl Serialize for MessageHead<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut map = serializer.serialize_map(None)?;
+        write_metadata(&mut map, self.0)?;
+        map.end()
+    }
+}
+
+/// Writes all fields of a message except its payload.
+fn write_metadata<M: SerializeMap>(map: &mut M, message: &Message) -> Result<(), M::Error> {
+    map.serialize_entry("id", message.id())?;
+    map.serialize_entry("sequence", &message.sequence())?;
+    map.serialize_entry("published_at", &message.published_at().to_string())?;
+    map.serialize_entry("content_type", message.content_type())?;
+    if let Some(key) = message.ordering_key() {
+        map.serialize_entry("ordering_key", key)?;
+    }
+    let headers = message.headers().into_iter().map(|(name, value)| (public_header_name(name), header_json(value)));
+    let headers: Map<String, Value> = headers.collect();
+    if !headers.is_empty() {
+        map.serialize_entry("headers", &headers)?;
+    }
+    Ok(())
 }
 
 /// Gives a trace header its standard name, and leaves others unchanged.

@@ -108,7 +108,7 @@ service::define_metrics! {
         ),
         LostMessages = counter(
             "outrigger_queue_lost_messages_total",
-            "Unprocessed messages that the broker is known to have removed, by reason: retention, compaction or deleted.",
+            "Unprocessed messages that are known to be lost, by reason: retention, compaction, deleted or unsubscribed.",
             &["source", "reason"],
         ),
         LastLoss = gauge(

@@ -5,8 +5,9 @@ use crate::api_state::ApiState;
 use crate::cloud_events::to_structured;
 use crate::consumers::ConsumerId;
 use crate::limits::{PULL_BYTES_MAX, PULL_MESSAGES, WAIT_MAX};
-use crate::message_json::{MessageBody, MessageFields};
+use crate::message_json::{MessageBody, MessageFields, MessageHead};
 use crate::operations::{Routes, WRITE_ERRORS, on_subscription};
+use crate::responses::Encode;
 use crate::settle::{ResultBody, SettlePlan, Settlement};
 use crate::target::Target;
 use crate::{body, responses};
@@ -14,18 +15,21 @@ use axum::extract::{Request, State};
 use axum::response::Response;
 use basics::{ErrorClass, ignore_error};
 use http::Method;
-use queue_backend::Pull;
-use queue_engine::{Action, BatchReceipt, Delivery, PullRequest};
+use queue_backend::{BackendError, Pull};
+use queue_engine::{Action, BatchReceipt, Delivery, Message, PullRequest};
 use schemars::JsonSchema;
 use serde::ser::{Error as _, SerializeSeq};
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Map, Value};
 use service::{Caller, Scope};
 use std::fmt::Write as _;
+use std::io;
 use std::time::Duration;
 
 /// About what a delivery's receipt, times and field names add to its message.
 const FIELDS_BYTES: u64 = 200;
+/// The media type of a response in [`Format::Binary`].
+const BINARY_CONTENT_TYPE: &str = "application/vnd.outrigger.messages";
 
 /// The parameters of a pull.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
@@ -51,6 +55,9 @@ enum Format {
     Plain,
     /// Each message as `event`, a CloudEvent in structured form.
     CloudEvents,
+    /// The response is one line of JSON, in which each message has `data_length` instead of its payload. After a line feed,
+    /// the payloads follow in the same order, unchanged. A response without messages is only the JSON.
+    Binary,
 }
 
 /// The messages leased by a pull.
@@ -73,6 +80,14 @@ struct DeliveryList {
     topic: String,
 }
 
+/// The fields of a message that a format shows.
+#[derive(Serialize)]
+#[serde(untagged)]
+enum MessageView<'m> {
+    Whole(MessageBody<&'m Message>),
+    Head(MessageHead<'m>),
+}
+
 /// A leased message. It has the fields of a message, or with `format: cloudevents` the field `event`.
 #[derive(Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Delivery")]
@@ -90,6 +105,26 @@ pub struct DeliveryBody<M = MessageFields, E = Map<String, Value>, T = String> {
     /// A CloudEvent in structured form.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub event: Option<E>,
+    /// With `format: binary`: the bytes of the payload.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub data_length: Option<usize>,
+}
+
+/// A response in [`Format::Binary`].
+struct BinaryDeliveries(Deliveries<DeliveryList>);
+
+impl Encode for BinaryDeliveries {
+    const CONTENT_TYPE: &str = BINARY_CONTENT_TYPE;
+
+    fn encode(&self, out: &mut impl io::Write) -> serde_json::Result<()> {
+        // Line feeds in strings are escaped, so the first one ends the JSON.
+        serde_json::to_writer(&mut *out, &self.0)?;
+        out.write_all(b"\n").map_err(serde_json::Error::io)?;
+        for delivery in &self.0.messages.deliveries {
+            out.write_all(delivery.message.payload_bytes()).map_err(serde_json::Error::io)?;
+        }
+        Ok(())
+    }
 }
 
 impl Serialize for DeliveryList {
@@ -111,8 +146,13 @@ impl Serialize for DeliveryList {
                 receipt: &receipt,
                 attempt: delivery.attempt,
                 lease_until: &lease_text,
-                message: (self.format == Format::Plain).then_some(MessageBody(message)),
+                message: match self.format {
+                    Format::Plain => Some(MessageView::Whole(MessageBody(message))),
+                    Format::Binary => Some(MessageView::Head(MessageHead(message))),
+                    Format::CloudEvents => None,
+                },
                 event: (self.format == Format::CloudEvents).then(|| to_structured(message, &self.topic)),
+                data_length: (self.format == Format::Binary).then(|| message.payload_bytes().len()),
             })?;
         }
         list.end()
@@ -138,6 +178,15 @@ async fn pull(State(state): State<ApiState>, target: Target, mut request: Reques
     let mut whole = body::read(request.into_body(), &state.budget).await?;
     let parameters: PullBody = body::json(&whole.bytes)?;
     let plan = if parameters.settle.is_empty() { None } else { Some(SettlePlan::new(parameters.settle)?) };
+    let share = state.shares.for_tenant(&target.tenant);
+    let request = PullRequest {
+        messages_max: parameters.max_messages.unwrap_or(PULL_MESSAGES),
+        // A response that can never fit would be refused at every pull.
+        bytes_max: PULL_BYTES_MAX.min(share.responses.limit_bytes() / 8),
+        lease: parameters.lease_ms.map(Duration::from_millis),
+    };
+    // An invalid pull must neither create its subscription nor settle anything.
+    request.check().map_err(BackendError::from)?;
     let backend = state.backend.as_ref();
     let of = target.subscription();
     backend.subscribe(of).await?;
@@ -147,13 +196,6 @@ async fn pull(State(state): State<ApiState>, target: Target, mut request: Reques
         unsettled.extend(plan.apply(&state, &target).await?.into_iter().filter(|result| !result.is_done()));
     }
     drop(whole);
-    let share = state.shares.for_tenant(&target.tenant);
-    let request = PullRequest {
-        messages_max: parameters.max_messages.unwrap_or(PULL_MESSAGES),
-        // A response that can never fit would be refused at every pull.
-        bytes_max: PULL_BYTES_MAX.min(share.responses.limit_bytes() / 8),
-        lease: parameters.lease_ms.map(Duration::from_millis),
-    };
     // The consumer learns of failed settlements at once.
     let wait =
         if unsettled.is_empty() { Duration::from_millis(parameters.wait_ms).min(WAIT_MAX) } else { Duration::ZERO };
@@ -171,11 +213,15 @@ async fn pull(State(state): State<ApiState>, target: Target, mut request: Reques
     let batch = BatchReceipt::new(deliveries.iter().map(|delivery| delivery.receipt).collect());
     let batch_receipt = batch.as_ref().map(BatchReceipt::to_string);
     state.traces.pulled(target.subscription(), &deliveries);
+    let is_binary = parameters.format == Format::Binary && !deliveries.is_empty();
     let shown = DeliveryList { deliveries, format: parameters.format, topic: target.topic.to_string() };
-    let response = if caller.is_some_and(|caller| caller.may_still(Scope::Queue)) {
-        responses::json(&share.responses, bytes, Deliveries { messages: shown, batch_receipt, unsettled }).await
-    } else {
+    let content = Deliveries { messages: shown, batch_receipt, unsettled };
+    let response = if !caller.is_some_and(|caller| caller.may_still(Scope::Queue)) {
         Err(ApiError::new(ErrorClass::Forbidden, "forbidden", "the token was revoked while this pull waited"))
+    } else if is_binary {
+        responses::encoded(&share.responses, bytes, BinaryDeliveries(content)).await
+    } else {
+        responses::json(&share.responses, bytes, content).await
     };
     if response.is_err() {
         // They were never delivered, so the next pull gets them and no attempt is counted.

@@ -16,6 +16,24 @@ use service::openapi::JSON;
 use service::{BodyLimits, BoxError, ResponseBody, paid};
 use std::io;
 
+/// The body of a response.
+pub(crate) trait Encode: Send + 'static {
+    const CONTENT_TYPE: &str;
+
+    /// Writes the same bytes at each call.
+    fn encode(&self, out: &mut impl io::Write) -> serde_json::Result<()>;
+}
+
+struct Json<T>(T);
+
+impl<T: Serialize + Send + 'static> Encode for Json<T> {
+    const CONTENT_TYPE: &str = JSON;
+
+    fn encode(&self, out: &mut impl io::Write) -> serde_json::Result<()> {
+        serde_json::to_writer(out, &self.0)
+    }
+}
+
 /// Counts the bytes written, and keeps them as long as they fit.
 struct BoundedWriter {
     kept: Vec<u8>,
@@ -60,13 +78,18 @@ pub(crate) async fn json<T: Serialize + Send + 'static>(
     bytes: u64,
     value: T,
 ) -> Result<Response, ApiError> {
+    encoded(budget, bytes, Json(value)).await
+}
+
+/// Responds with any body. `bytes` estimates its size.
+pub(crate) async fn encoded<T: Encode>(budget: &MemoryBudget, bytes: u64, value: T) -> Result<Response, ApiError> {
     // Most responses fit an estimate. Escapes can make one six times as long; it is then measured, and encoded again.
     let estimate = bytes + bytes / 2 + KIB;
     let estimated = budget.try_reserve(0).and_then(|mut memory| memory.grow_if_free_to(estimate).then_some(memory));
     let capacity = estimated.as_ref().and_then(|_| usize::try_from(estimate).ok()).unwrap_or(0);
     let (BoundedWriter { mut kept, length, .. }, value) = off_loop(bytes, move || {
         let mut out = BoundedWriter { kept: Vec::with_capacity(capacity), capacity, length: 0 };
-        serde_json::to_writer(&mut out, &value).map(|()| (out, value))
+        value.encode(&mut out).map(|()| (out, value))
     })
     .await?
     .map_err(unwritable)?;
@@ -75,23 +98,23 @@ pub(crate) async fn json<T: Serialize + Send + 'static>(
     {
         kept.shrink_to_fit();
         memory.shrink_to(length as u64);
-        return Ok(json_response(kept, memory));
+        return Ok(paid_response(T::CONTENT_TYPE, kept, memory));
     }
     drop(kept);
     let limits = BodyLimits { budget: budget.clone(), bytes_max: length as u64 };
     let memory = limits.reserve(length as u64).await?;
     let out = off_loop(bytes, move || {
         let mut out = Vec::with_capacity(length);
-        serde_json::to_writer(&mut out, &value).map(|()| out)
+        value.encode(&mut out).map(|()| out)
     })
     .await?
     .map_err(unwritable)?;
-    Ok(json_response(out, memory))
+    Ok(paid_response(T::CONTENT_TYPE, out, memory))
 }
 
 /// Builds a response whose body holds the reservation until it is dropped.
-fn json_response(out: Vec<u8>, memory: basics::Reservation) -> Response {
-    ([(header::CONTENT_TYPE, JSON)], paid(Bytes::from(out), memory)).into_response()
+fn paid_response(content_type: &'static str, out: Vec<u8>, memory: basics::Reservation) -> Response {
+    ([(header::CONTENT_TYPE, content_type)], paid(Bytes::from(out), memory)).into_response()
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "it maps an error")]

@@ -124,6 +124,7 @@ impl KafkaNode {
              listener.security.protocol.map=CLIENT:{protocol},INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT\n\
              controller.listener.names=CONTROLLER\ninter.broker.listener.name=INTERNAL\n\
              log.cleaner.dedupe.buffer.size=4194304\nlog.index.size.max.bytes=1048576\nnum.partitions=3\n\
+             log.initial.task.delay.ms=1000\nlog.retention.check.interval.ms=2000\n\
              offsets.topic.replication.factor={count}\noffsets.topic.num.partitions=3\n\
              transaction.state.log.replication.factor={count}\ntransaction.state.log.min.isr=1\n\
              transaction.state.log.num.partitions=1\n"

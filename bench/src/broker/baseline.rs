@@ -1,6 +1,6 @@
 //! `bench broker --baseline`: the CPU time of this build beside that of an earlier one, on the same broker.
 
-use super::bridge::Bridge;
+use super::bridge::{Bridge, Format};
 use super::{BATCH, CLIENTS, ROUNDS, Side, WARM_UP_ROUNDS, cpu_ms_with_keys, side_by_side};
 use crate::process::{process_cpu, process_thread_count, with_cpu_ms};
 use crate::report::Report;
@@ -27,17 +27,23 @@ impl Builds {
     /// Consumes `count` messages with each build in turn.
     pub(super) fn compare_consumption(&self, count: usize, report: &mut Report) -> io::Result<()> {
         let mut ratios = Vec::new();
+        let mut binary_ratios = Vec::new();
         let mut unordered = Vec::new();
         for round in 0..WARM_UP_ROUNDS + ROUNDS {
-            let earlier = consume_cpu_us(&self.earlier, count)?;
-            let current = consume_cpu_us(&self.current, count)?;
+            let earlier = consume_cpu_us(&self.earlier, Format::Plain, count)?;
+            let current = consume_cpu_us(&self.current, Format::Plain, count)?;
+            let binary = consume_cpu_us(&self.current, Format::Binary, count)?;
             if round >= WARM_UP_ROUNDS {
-                report.line(&format!("CPU time per message: {earlier:.1} us earlier, {current:.1} us now"));
+                report.line(&format!(
+                    "CPU time per message: {earlier:.2} us earlier, {current:.2} us now, {binary:.2} us as binary"
+                ));
                 ratios.push(current / earlier);
+                binary_ratios.push(binary / earlier);
                 unordered.push(current);
             }
         }
         report.line(&format!("consume_cpu_ratio={:.2}", median(&ratios)));
+        report.line(&format!("binary_cpu_ratio={:.2}", median(&binary_ratios)));
         let keyed = cpu_ms_with_keys(&self.current, count)? * 1e3 / count as f64;
         report.line(&format!("three_keys_ratio={:.2}", keyed / median(&unordered)));
         Ok(())
@@ -70,9 +76,9 @@ impl Builds {
     }
 }
 
-fn consume_cpu_us(bridge: &Bridge, count: usize) -> io::Result<f64> {
+fn consume_cpu_us(bridge: &Bridge, format: Format, count: usize) -> io::Result<f64> {
     side_by_side(|| bridge.publish(count / CLIENTS, BATCH))?;
-    let ((), cpu_ms) = with_cpu_ms(bridge.process_id(), || bridge.consume(count))?;
+    let ((), cpu_ms) = with_cpu_ms(bridge.process_id(), || bridge.consume_as(format, count))?;
     Ok(cpu_ms * 1e3 / count as f64)
 }
 

@@ -20,6 +20,13 @@ pub(super) struct Bridge {
     idle: Mutex<Vec<HttpConnection>>,
 }
 
+/// The format in which messages are pulled.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Format {
+    Plain,
+    Binary,
+}
+
 #[derive(Deserialize)]
 struct Results<R> {
     results: Vec<R>,
@@ -49,6 +56,8 @@ struct PullResponse<'r> {
 #[derive(Deserialize)]
 struct LeasedMessage<'r> {
     receipt: &'r str,
+    #[serde(default)]
+    data_length: usize,
 }
 
 impl Bridge {
@@ -93,12 +102,36 @@ impl Bridge {
         Ok(response)
     }
 
+    /// Receives and acknowledges `count` messages.
+    pub(super) fn consume_as(&self, format: Format, count: usize) -> io::Result<()> {
+        let unclaimed = AtomicUsize::new(count);
+        side_by_side(|| {
+            // A consumer asks only for messages that no other one will, so that none waits at the end.
+            let claim = |left: usize| (left > 0).then(|| left.saturating_sub(BATCH / CLIENTS));
+            let mut pending = None;
+            while let Ok(left) = unclaimed.fetch_update(Ordering::Relaxed, Ordering::Relaxed, claim) {
+                let mut claimed = left.min(BATCH / CLIENTS);
+                while claimed > 0 {
+                    claimed -= self.consume_some(claimed, format, &mut pending)?;
+                }
+            }
+            pending.map_or(Ok(()), |settlement| self.settle(&settlement))
+        })
+    }
+
     /// Pulls once, and returns how many messages there were. `pending` is the settlement that the next request carries.
-    fn consume_some(&self, count_max: usize, pending: &mut Option<String>) -> io::Result<usize> {
+    fn consume_some(&self, count_max: usize, format: Format, pending: &mut Option<String>) -> io::Result<usize> {
         let settle = pending.take().map(|settlement| format!(r#","settle":[{settlement}]"#)).unwrap_or_default();
-        let pull = format!(r#"{{"max_messages":{count_max},"wait_ms":1000{settle}}}"#);
+        let format = if format == Format::Binary { r#","format":"binary""# } else { "" };
+        let pull = format!(r#"{{"max_messages":{count_max},"wait_ms":1000{format}{settle}}}"#);
         let response = self.request("POST", &format!("{SUBSCRIPTION}/pull"), &pull)?;
-        let PullResponse { messages, batch_receipt, unsettled } = serde_json::from_slice(&response.body)?;
+        let mut values = serde_json::Deserializer::from_slice(&response.body).into_iter();
+        let PullResponse { messages, batch_receipt, unsettled } =
+            values.next().ok_or(io::ErrorKind::UnexpectedEof)??;
+        let payload_bytes = (response.body.len() - values.byte_offset()).saturating_sub(1);
+        if payload_bytes != messages.iter().map(|message| message.data_length).sum::<usize>() {
+            return Err(io::Error::other("the payloads of a response do not have the lengths that it lists"));
+        }
         check_settled(&unsettled)?;
         *pending = batch_receipt.map(ack);
         // An earlier build has no receipts for batches.
@@ -160,18 +193,6 @@ impl Side for Bridge {
     }
 
     fn consume(&self, count: usize) -> io::Result<()> {
-        let unclaimed = AtomicUsize::new(count);
-        side_by_side(|| {
-            // A consumer asks only for messages that no other one will, so that none waits at the end.
-            let claim = |left: usize| (left > 0).then(|| left.saturating_sub(BATCH / CLIENTS));
-            let mut pending = None;
-            while let Ok(left) = unclaimed.fetch_update(Ordering::Relaxed, Ordering::Relaxed, claim) {
-                let mut claimed = left.min(BATCH / CLIENTS);
-                while claimed > 0 {
-                    claimed -= self.consume_some(claimed, &mut pending)?;
-                }
-            }
-            pending.map_or(Ok(()), |settlement| self.settle(&settlement))
-        })
+        self.consume_as(Format::Plain, count)
     }
 }

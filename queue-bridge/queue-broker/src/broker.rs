@@ -164,6 +164,11 @@ pub trait Broker: Send + Sync {
     /// Deletes a queue with its dead letters, if it exists.
     async fn delete_queue(&self, queue: &Queue) -> Result<(), BackendError>;
 
+    /// Tells whether [`Broker::delete_queue`] leaves the queue or group to the program that it was taken over from.
+    fn keeps_source(&self, _queue: &Queue) -> bool {
+        false
+    }
+
     /// Stops sending retries to a queue that stays at the broker.
     async fn release_queue(&self, _queue: &Queue) -> Result<(), BackendError> {
         Ok(())

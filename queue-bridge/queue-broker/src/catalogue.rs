@@ -3,6 +3,7 @@
 //! Always true: the last record of a key alone says what the key is, so the broker may drop the earlier ones.
 
 use crate::delays::Step;
+use crate::envelope::Envelope;
 use crate::leases::Lease;
 use crate::names;
 use crate::queue::{Destination, Queue};
@@ -33,7 +34,8 @@ pub(crate) enum Change {
     },
     TopicDeleted {
         name: String,
-        generation: u32,
+        #[serde(flatten)]
+        deletion: Deletion,
     },
     Subscription {
         tenant: String,
@@ -48,7 +50,8 @@ pub(crate) enum Change {
     },
     SubscriptionDeleted {
         name: String,
-        generation: u32,
+        #[serde(flatten)]
+        deletion: Deletion,
     },
     DelayStep {
         seconds: u64,
@@ -71,6 +74,30 @@ pub(crate) enum Change {
     },
     /// Changes nothing. When its writer reads it, it has read all earlier records.
     Marker,
+}
+
+/// The end of one generation of a topic or subscription.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(crate) struct Deletion {
+    pub(crate) generation: u32,
+    /// The topic, queue or group stays at the broker, so its messages were not deleted on purpose.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) is_kept: bool,
+    /// Until this time, in nanoseconds since 1970, a refusal of the broker can undo the deletion.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) final_at: i64,
+}
+
+/// What to do with a message that leaves a delay step.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Disposition {
+    Send,
+    /// Its subscription is being deleted, and may be back by this time.
+    Postpone(Timestamp),
+    /// Its destination was deleted together with its messages.
+    Discard,
+    /// Its queue or group still exists, but can no longer be reached.
+    Lose,
 }
 
 /// The leases that wait for the next session of a queue.
@@ -162,8 +189,8 @@ pub(crate) struct Catalogue {
     pub(crate) steps: BTreeSet<Step>,
     pub(crate) owner: Option<String>,
     pub(crate) handovers: BTreeMap<String, Handover>,
-    /// The last generation of each name that was deleted.
-    deleted: BTreeMap<Destination, u32>,
+    /// The last deletion of each name.
+    deleted: BTreeMap<Destination, Deletion>,
     /// The offset of the last record.
     pub(crate) offset: u64,
 }
@@ -181,9 +208,9 @@ impl Catalogue {
                 };
                 self.topics.insert(names::topic(&topic.tenant, &topic.name), topic);
             }
-            Change::TopicDeleted { name, generation } => {
+            Change::TopicDeleted { name, deletion } => {
                 self.topics.remove(&name);
-                self.deleted.insert(Destination::Topic(name), generation);
+                self.deleted.insert(Destination::Topic(name), deletion);
             }
             Change::Subscription {
                 tenant,
@@ -221,10 +248,10 @@ impl Catalogue {
                 let subscription = Subscription { id, queue, settings };
                 self.subscriptions.insert(subscription.queue.name.clone(), Arc::new(subscription));
             }
-            Change::SubscriptionDeleted { name, generation } => {
+            Change::SubscriptionDeleted { name, deletion } => {
                 self.subscriptions.remove(&name);
                 self.handovers.remove(&name);
-                self.deleted.insert(Destination::Queue(name), generation);
+                self.deleted.insert(Destination::Queue(name), deletion);
             }
             Change::DelayStep { seconds } => {
                 self.steps.insert(Step(seconds));
@@ -315,9 +342,33 @@ impl Catalogue {
         generation < current_generation
     }
 
+    /// Decides on a message that waited in a delay step, or among the unrouted ones, for `destination`.
+    pub(crate) fn disposition(&self, destination: &Destination, envelope: &Envelope, now: Timestamp) -> Disposition {
+        if !self.is_deleted(destination, envelope.generation) {
+            return Disposition::Send;
+        }
+        let deletion = self.deleted.get(destination).filter(|last| last.generation == envelope.generation);
+        let Some(deletion) = deletion else { return Disposition::Discard };
+        let is_replaced = self.generation(destination).is_some();
+        let final_at = Timestamp(deletion.final_at);
+        if !is_replaced && now < final_at {
+            return Disposition::Postpone(final_at);
+        }
+        if !deletion.is_kept {
+            return Disposition::Discard;
+        }
+        let is_reachable = match destination {
+            // An unrouted message has no time of delivery, and would only come back.
+            Destination::Topic(_) => envelope.deliver_at.is_some(),
+            // The subscription may be created again before the message is due.
+            Destination::Queue(_) | Destination::DeadLetters(_) => is_replaced || envelope.deliver_at > Some(now),
+        };
+        if is_reachable { Disposition::Send } else { Disposition::Lose }
+    }
+
     /// The generation of a new topic or queue. Two replicas that create it at once arrive at the same.
     pub(crate) fn next_generation(&self, destination: &Destination) -> u32 {
-        self.deleted.get(destination).map_or(0, |last| last.saturating_add(1))
+        self.deleted.get(destination).map_or(0, |last| last.generation.saturating_add(1))
     }
 }
 

@@ -47,6 +47,9 @@ pub(crate) const LEASES_PER_RECORD: usize = 500;
 pub(crate) const LEASE_KEPT_FOR: Duration = Duration::from_secs(600);
 /// How long a replica claims a queue whose session has ended without leases, so that a reconnection does not move it.
 pub(crate) const CLAIM_KEPT_FOR: Duration = Duration::from_secs(10);
+/// How long the retries of a deleted subscription are kept, in case the broker refuses the deletion. It exceeds the deadlines of
+/// all steps of a deletion together.
+pub(crate) const DELETION_FINAL_AFTER: Duration = Duration::from_secs(120);
 /// Sources whose losses are counted separately. The losses of further ones are counted under the source `other`.
 pub(crate) const LOSS_SOURCES_MAX: usize = 1_000;
 /// The shortest pause between two searches for messages that the broker has evicted from internal queues.

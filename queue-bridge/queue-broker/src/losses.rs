@@ -15,6 +15,8 @@ pub enum LossReason {
     Compaction,
     /// Their topic or queue was deleted, or expired.
     Deleted,
+    /// They were retries of a subscription that was deleted, while its queue or group stayed.
+    Unsubscribed,
 }
 
 impl LossReason {
@@ -24,6 +26,7 @@ impl LossReason {
             LossReason::Retention => "retention",
             LossReason::Compaction => "compaction",
             LossReason::Deleted => "deleted",
+            LossReason::Unsubscribed => "unsubscribed",
         }
     }
 }
@@ -52,12 +55,13 @@ impl Losses {
 
     /// Reports a loss in a subscription or an internal queue. A `count` of 0 means that the number is unknown.
     pub fn report(&self, source: &str, reason: LossReason, count: u64) {
-        tracing::error!(
-            source,
-            reason = reason.name(),
-            known_count = count,
-            "the broker has removed messages before they were processed; check its retention and policies"
-        );
+        let text = match reason {
+            LossReason::Retention | LossReason::Compaction | LossReason::Deleted => {
+                "the broker has removed messages before they were processed; check its retention and policies"
+            }
+            LossReason::Unsubscribed => "messages that waited for a deleted subscription were dropped",
+        };
+        tracing::error!(source, reason = reason.name(), known_count = count, "{text}");
         let mut totals = self.totals.lock();
         let mut key = (source.to_owned(), reason);
         if totals.len() >= LOSS_SOURCES_MAX && !totals.contains_key(&key) {

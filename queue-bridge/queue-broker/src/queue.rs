@@ -35,6 +35,14 @@ pub enum Destination {
     DeadLetters(String),
 }
 
+impl Destination {
+    /// The name of its topic or queue.
+    pub(crate) fn name(&self) -> &str {
+        let (Destination::Topic(name) | Destination::Queue(name) | Destination::DeadLetters(name)) = self;
+        name
+    }
+}
+
 /// A message as the broker delivers it, with our headers still among the others.
 #[derive(Debug)]
 pub struct ReceivedMessage {

@@ -91,6 +91,26 @@ impl Fingerprint {
 /// Name, type and bytes of a header.
 type StoredHeader<'m> = (&'m str, u8, &'m [u8]);
 
+/// Reads the headers of a message in place. It ends early at one that is damaged.
+struct StoredHeaders<'m> {
+    reader: Reader<'m>,
+    left: usize,
+}
+
+impl<'m> Iterator for StoredHeaders<'m> {
+    type Item = StoredHeader<'m>;
+
+    fn next(&mut self) -> Option<StoredHeader<'m>> {
+        self.left = self.left.checked_sub(1)?;
+        let name_length = usize::from(self.reader.u16()?);
+        let tag = self.reader.u8()?;
+        let _reserved = self.reader.u8()?;
+        let length = usize::try_from(self.reader.u32()?).ok()?;
+        let name = std::str::from_utf8(self.reader.take(name_length)?).ok()?;
+        Some((name, tag, self.reader.take(length)?))
+    }
+}
+
 /// A stored message. Clones share its bytes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Message(Bytes);
@@ -285,7 +305,7 @@ impl Message {
             return None;
         }
         let message = Message(bytes.split_to(length));
-        message.walk().is_some().then_some(message)
+        message.is_valid().then_some(message)
     }
 
     /// All messages of `bytes`, which hold nothing else.
@@ -388,41 +408,37 @@ impl Message {
         self.text(FIXED_BYTES + self.length_at(44) + self.length_at(46), self.length_at(48))
     }
 
-    /// Walks headers and texts; gives where the payload begins.
-    fn walk(&self) -> Option<(Vec<StoredHeader<'_>>, usize)> {
-        let texts = FIXED_BYTES + self.length_at(44) + self.length_at(46) + self.length_at(48);
-        std::str::from_utf8(self.0.get(FIXED_BYTES..texts)?).ok()?;
-        let count = self.length_at(50);
-        let mut reader = Reader(self.0.get(texts..)?);
-        let mut headers = Vec::with_capacity(count.min(HEADERS_MAX));
-        for _ in 0..count {
-            let name_length = usize::from(reader.u16()?);
-            let tag = reader.u8()?;
-            let _reserved = reader.u8()?;
-            let length = usize::try_from(reader.u32()?).ok()?;
-            let name = std::str::from_utf8(reader.take(name_length)?).ok()?;
-            headers.push((name, tag, reader.take(length)?));
-        }
-        Some((headers, self.0.len() - reader.0.len()))
+    /// Where its texts end and its headers begin.
+    fn texts_end(&self) -> usize {
+        FIXED_BYTES + self.length_at(44) + self.length_at(46) + self.length_at(48)
+    }
+
+    fn stored_headers(&self) -> StoredHeaders<'_> {
+        StoredHeaders { reader: Reader(self.0.get(self.texts_end()..).unwrap_or_default()), left: self.length_at(50) }
+    }
+
+    /// Whether its texts and headers are complete, and are UTF-8 where they have to be.
+    fn is_valid(&self) -> bool {
+        let has_texts =
+            self.0.get(FIXED_BYTES..self.texts_end()).is_some_and(|texts| std::str::from_utf8(texts).is_ok());
+        has_texts && self.stored_headers().count() == self.length_at(50)
     }
 
     /// Names and values, in order.
     pub fn headers(&self) -> Vec<(String, HeaderValue)> {
-        let (headers, _) = self.walk().unwrap_or_default();
-        headers.into_iter().map(|(name, tag, bytes)| (name.to_owned(), decode_header_value(tag, bytes))).collect()
+        self.stored_headers().map(|(name, tag, bytes)| (name.to_owned(), decode_header_value(tag, bytes))).collect()
     }
 
     /// Names and bytes of the headers that are texts, in order, and the length of everything before the payload.
     pub(crate) fn texts(&self) -> (Vec<(&str, &[u8])>, usize) {
-        let (headers, begin) = self.walk().unwrap_or_default();
-        (headers.into_iter().filter(|(_, tag, _)| *tag == 0).map(|(name, _, bytes)| (name, bytes)).collect(), begin)
+        let texts = self.stored_headers().filter(|(_, tag, _)| *tag == 0).map(|(name, _, bytes)| (name, bytes));
+        (texts.collect(), self.0.len() - self.payload_bytes().len())
     }
 
     /// The text of a header, whatever the case of its name.
     pub fn header(&self, name: &str) -> Option<&str> {
-        let (headers, _) = self.walk()?;
         let (_, _, bytes) =
-            headers.into_iter().find(|(other, tag, _)| *tag == 0 && other.eq_ignore_ascii_case(name))?;
+            self.stored_headers().find(|(other, tag, _)| *tag == 0 && other.eq_ignore_ascii_case(name))?;
         std::str::from_utf8(bytes).ok()
     }
 
@@ -433,7 +449,14 @@ impl Message {
 
     /// The payload.
     pub fn payload(&self) -> Bytes {
-        self.walk().map(|(_, begin)| self.0.slice(begin..)).unwrap_or_default()
+        self.0.slice_ref(self.payload_bytes())
+    }
+
+    /// Like [`Message::payload`], borrowed.
+    pub fn payload_bytes(&self) -> &[u8] {
+        let mut headers = self.stored_headers();
+        while headers.next().is_some() {}
+        headers.reader.0
     }
 
     /// A hash of its ordering key; 0 if it has none.

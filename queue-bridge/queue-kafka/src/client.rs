@@ -164,11 +164,21 @@ impl Broker for Kafka {
         for (topic, _) in queue_topics(self.installation(), queue) {
             self.topics.delete(&topic).await?;
         }
-        // A named group may have other topics, or go back to its native consumers.
-        if queue.source.is_some() {
+        if self.keeps_source(queue) {
             return Ok(());
         }
-        self.topics.delete_group(&self.installation().source(queue)).await
+        // The dead letters are gone, so it is too late to refuse the deletion.
+        let group = self.installation().source(queue);
+        if let Err(error) = self.topics.delete_group(&group).await {
+            let error = error.reason();
+            tracing::warn!(group = group.as_str(), error = error.as_str(), "the group of a deleted subscription stays");
+        }
+        Ok(())
+    }
+
+    /// A named group may have other topics, or go back to its native consumers.
+    fn keeps_source(&self, queue: &Queue) -> bool {
+        queue.source.is_some()
     }
 
     async fn seek(&self, queue: &Queue, to: TopicPosition) -> Result<(), BackendError> {

@@ -213,6 +213,10 @@ impl Broker for RabbitMq {
         self.admin.run(async |connection| self.layout.delete_subscription(connection, queue).await).await
     }
 
+    fn keeps_source(&self, queue: &Queue) -> bool {
+        !queue.is_managed
+    }
+
     async fn release_queue(&self, queue: &Queue) -> Result<(), BackendError> {
         let binding =
             Binding { source: &self.layout.router, destination: &self.layout.source(queue), key: &queue.name };

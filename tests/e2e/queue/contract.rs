@@ -11,11 +11,13 @@ use std::time::{Duration, Instant};
 use testkit::http_client::get;
 use testkit::outrigger_process::binary_path;
 use testkit::{DEADLINE, eventually};
+use tests::environment::series_seed;
 
 pub(super) const CONTRACT: &[Case] = cases![
     delays_and_retry_pauses_are_kept_and_hold_up_no_other_message,
     a_message_arrives_whole_and_is_settled_once,
     a_pull_settles_the_previous_batch_except_for_its_failures,
+    a_binary_pull_returns_payloads_unchanged,
     the_first_subscription_gets_what_was_published_before_it,
     every_subscription_gets_every_message_that_its_filter_admits,
     a_waiting_pull_gets_a_message_when_it_is_published,
@@ -99,11 +101,52 @@ fn a_pull_settles_the_previous_batch_except_for_its_failures(client: &Client) {
     });
     let invalid = json!({ "settle": [settle[0], { "receipt": "0-1-1.1+ffff", "action": "ack" }] });
     assert_eq!(client.request("POST", PULL, &[], invalid.to_string().as_bytes()).status, 400);
+    let invalid = json!({ "settle": settle, "lease_ms": 0 });
+    assert_eq!(client.request("POST", PULL, &[], invalid.to_string().as_bytes()).status, 400);
     let results = client.call("POST", "/subscriptions/billing/settle", &json!(settle));
     assert_eq!(results["results"][0], json!({ "receipt": settle[0]["receipt"], "result": "done" }));
     client.expect_counts([0, 0, 3]);
     assert_eq!(payloads(&client.dead_letters()), ["0", "17", "34"]);
     assert_eq!(client.call("POST", PULL, &json!({ "settle": settle }))["unsettled"][0]["result"], "lease_lost");
+}
+
+fn a_binary_pull_returns_payloads_unchanged(client: &Client) {
+    const PULL: &str = "/subscriptions/billing/pull";
+    client.subscribe(&json!({}));
+    let mut random = fastrand::Rng::with_seed(series_seed("BROKER_SEED", 1));
+    let mut sent = vec![b"\n".to_vec(), Vec::new(), b" {\n\"a\": 1.10}\n".to_vec()];
+    sent.extend((0..20).map(|_| Vec::from_iter((0..random.usize(..30_000)).map(|_| random.u8(..)))));
+    for payload in &sent {
+        let headers = [("content-type", "application/octet-stream")];
+        assert_eq!(client.request("POST", "/messages", &headers, payload).status, 201);
+    }
+    client.publish_batch([json!({ "data": 7, "headers": { "note": "two\nlines" } })].into_iter());
+    sent.push(b"7".to_vec());
+    let mut received = Vec::new();
+    let mut pull = json!({ "format": "binary", "max_messages": 7, "wait_ms": 500 });
+    eventually("all messages arrive, and a last pull finds none", || {
+        let response = client.request("POST", PULL, &[], pull.to_string().as_bytes());
+        let mut parts = response.body.splitn(2, |byte| *byte == b'\n');
+        let head: Value = serde_json::from_slice(parts.next().unwrap()).unwrap();
+        let mut rest = parts.next().unwrap_or_default();
+        let messages = head["messages"].as_array().unwrap();
+        let wanted = if messages.is_empty() { "application/json" } else { "application/vnd.outrigger.messages" };
+        assert_eq!(response.header("content-type"), Some(wanted));
+        for message in messages {
+            assert!(message["id"].is_string() && message.get("data").is_none(), "{message}");
+            let length = usize::try_from(message["data_length"].as_u64().unwrap()).unwrap();
+            received.push(rest.split_off(..length).unwrap().to_vec());
+        }
+        assert!(rest.is_empty());
+        let acks = head.get("batch_receipt").map(|batch| json!({ "receipt": batch, "action": "ack" }));
+        pull["settle"] = Value::from_iter(acks);
+        messages.is_empty() && received.len() >= sent.len()
+    });
+    // Kafka's partitions arrive in any order.
+    sent.sort();
+    received.sort();
+    assert!(received == sent, "the payloads differ");
+    client.expect_counts([0, 0, 0]);
 }
 
 fn the_first_subscription_gets_what_was_published_before_it(client: &Client) {

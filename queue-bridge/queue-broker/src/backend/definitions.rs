@@ -3,9 +3,12 @@
 //! Always true: what the catalogue lists was created at the broker first.
 
 use super::BrokerBackend;
-use crate::catalogue::{Change, Subscription, Topic, step_key, subscription_key, topic_key};
+use crate::catalogue::{Change, Deletion, Subscription, Topic, step_key, subscription_key, topic_key};
 use crate::delays::Step;
-use crate::limits::{BINDING_KEYS_MAX, DEFINITIONS_PER_TENANT_MAX, IN_FLIGHT_BYTES_MIN, IN_FLIGHT_MAX, NAME_BYTES_MAX};
+use crate::limits::{
+    BINDING_KEYS_MAX, DEFINITIONS_PER_TENANT_MAX, DELETION_FINAL_AFTER, IN_FLIGHT_BYTES_MIN, IN_FLIGHT_MAX,
+    NAME_BYTES_MAX,
+};
 use crate::names;
 use crate::queue::{Destination, Queue};
 use basics::TenantName;
@@ -139,6 +142,9 @@ impl BrokerBackend {
                 return Err(QueueError::Invalid(message.to_owned()).into());
             }
             queue.binding_keys.clone_from(&settings.consumer.binding_keys);
+            // Without keys it takes the unrouted messages, unless another subscription does. The broker's plan can rule that out.
+            let topic = queue.topic.as_deref().unwrap_or_default();
+            queue.takes_backlog = !self.catalogue.read().subscriptions(topic).any(|other| other.queue.takes_backlog);
             self.broker.plan_queue(&mut queue).await?;
             self.broker.bind_queue(&queue, &known.queue).await?;
         }
@@ -169,6 +175,11 @@ impl BrokerBackend {
     ) -> Result<Subscription, BackendError> {
         if !matches!(start, TopicPosition::Earliest | TopicPosition::Latest) {
             self.check_position(start)?;
+        }
+        if start != TopicPosition::Earliest && settings.consumer.source.is_some() && self.kind() == BackendKind::Kafka {
+            let message = "a named group continues at its offsets, and `start` could skip its messages; omit `start`, and \
+                           seek the subscription afterwards";
+            return Err(QueueError::Invalid(message.to_owned()).into());
         }
         let name = names::queue(subscription);
         if let Some(other) = self.catalogue.read().subscriptions.get(&name) {
@@ -242,11 +253,12 @@ impl BrokerBackend {
     ) -> Result<(), BackendError> {
         let Queue { name, generation, .. } = &subscription.queue;
         let _guard = self.lock(name).await;
-        self.write(
-            &subscription_key(name),
-            Change::SubscriptionDeleted { name: name.clone(), generation: *generation },
-        )
-        .await?;
+        let deletion = Deletion {
+            generation: *generation,
+            is_kept: removal == Removal::Forget || self.broker.keeps_source(&subscription.queue),
+            final_at: self.context.clock.now().saturating_add(DELETION_FINAL_AFTER).0,
+        };
+        self.write(&subscription_key(name), Change::SubscriptionDeleted { name: name.clone(), deletion }).await?;
         self.close_session(name).await;
         // A restoration of the topic that is under way would create the queue again.
         drop(self.lock(&topic_key(subscription.queue.topic.as_deref().unwrap_or_default())).await);
@@ -292,8 +304,17 @@ impl BrokerBackend {
         if removal == Removal::Delete {
             self.broker.delete_topic(&name).await?;
         }
-        self.broker.release_topic(&name).await?;
-        self.write(&key, Change::TopicDeleted { name, generation }).await
+        let is_kept = removal == Removal::Forget;
+        if is_kept && self.kind() == BackendKind::RabbitMq && self.broker.topic_size(&name).await? > 0 {
+            tracing::warn!(
+                topic = name.as_str(),
+                "a forgotten topic keeps its unrouted messages for a later subscription"
+            );
+        } else {
+            self.broker.release_topic(&name).await?;
+        }
+        let deletion = Deletion { generation, is_kept, final_at: 0 };
+        self.write(&key, Change::TopicDeleted { name, deletion }).await
     }
 }
 

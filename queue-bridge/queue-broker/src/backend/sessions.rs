@@ -2,16 +2,18 @@
 
 use super::BrokerBackend;
 use crate::broker::OutgoingMessage;
-use crate::catalogue::Change;
+use crate::catalogue::{Change, Disposition};
 use crate::leases::InheritedLeases;
 use crate::limits::{BROKER_DEADLINE, MOVE_DEADLINE, OPEN_DEADLINE, RETRY_PAUSE, SESSION_IDLE};
+use crate::losses::LossReason;
 use crate::names;
-use crate::queue::{Destination, Queue};
+use crate::queue::Queue;
 use crate::session::{Phase, Session};
 use crate::window::Republish;
 use basics::{Timestamp, ignore_error};
 use queue_backend::{BackendError, PullOutcome, QueueBackend};
-use queue_engine::{Action, NewMessage, PullRequest, Receipt, SettleOutcome, SubscriptionRef, SubscriptionSettings};
+use queue_engine::{Action, PullRequest, Receipt, SettleOutcome, SubscriptionRef, SubscriptionSettings};
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
@@ -240,11 +242,9 @@ impl BrokerBackend {
             if let Some((republish, Err(error))) =
                 republishes.iter().zip(&outcomes).find(|(_, outcome)| outcome.is_err())
             {
-                let (Destination::Topic(to) | Destination::Queue(to) | Destination::DeadLetters(to)) =
-                    &republish.destination;
                 let error = error.reason();
                 tracing::warn!(
-                    destination = to.as_str(),
+                    destination = republish.destination.name(),
                     id = republish.message.id(),
                     error = error.as_str(),
                     "a retry, dead letter or delayed message was not stored, and is sent again"
@@ -267,28 +267,51 @@ impl BrokerBackend {
         }
     }
 
-    /// A delayed message whose topic or subscription was deleted meanwhile counts as sent.
+    /// A delayed message that is dropped, because its topic or subscription was deleted meanwhile, counts as sent.
     pub(super) async fn send_republishes(&self, republishes: &[Republish]) -> Vec<Result<(), BackendError>> {
-        let mut is_wanted: Vec<bool> = republishes.iter().map(|republish| self.has_destination(republish)).collect();
         // This replica may not have read the latest definitions yet, and a dropped message cannot be recovered. Reading
         // back a marker proves that the catalogue is current.
-        if is_wanted.contains(&false) {
-            if let Err(error) = self.write("marker", Change::Marker).await {
-                return republishes.iter().map(|_| Err(error.repeated(self.kind()))).collect();
-            }
-            is_wanted = republishes.iter().map(|republish| self.has_destination(republish)).collect();
+        if !republishes.iter().all(|republish| self.has_destination(republish))
+            && let Err(error) = self.write("marker", Change::Marker).await
+        {
+            return republishes.iter().map(|_| Err(error.repeated(self.kind()))).collect();
         }
-        let wanted = republishes.iter().zip(&is_wanted).filter(|(_, is_wanted)| **is_wanted);
-        let messages: Vec<(NewMessage, &Republish)> =
-            wanted.map(|(republish, _)| (republish.message.to_new(), republish)).collect();
-        let sending = messages.iter().map(|(message, republish)| {
-            (OutgoingMessage { message, envelope: republish.envelope.clone() }, &republish.destination)
+        let now = self.context.clock.now();
+        // `None` stands for the outcome of a message that is sent below.
+        let mut outcomes = Vec::with_capacity(republishes.len());
+        let mut wanted = Vec::new();
+        let mut lost_counts: BTreeMap<&str, u64> = BTreeMap::new();
+        for republish in republishes {
+            let Republish { message, destination, .. } = republish;
+            let mut envelope = republish.envelope.clone();
+            // Its original is still in the subscription's queue, and stays there in case that is kept.
+            if envelope.delayed.is_none() && !self.has_destination(republish) {
+                outcomes.push(Some(Err(self.kind().unavailable("the subscription is being deleted"))));
+                continue;
+            }
+            let disposition = self.catalogue.read().disposition(destination, &envelope, now);
+            match disposition {
+                Disposition::Send => {}
+                Disposition::Postpone(until) => envelope.deliver_at = envelope.deliver_at.max(Some(until)),
+                Disposition::Discard | Disposition::Lose => {
+                    if disposition == Disposition::Lose {
+                        *lost_counts.entry(destination.name()).or_default() += 1;
+                    }
+                    outcomes.push(Some(Ok(())));
+                    continue;
+                }
+            }
+            outcomes.push(None);
+            wanted.push((message.to_new(), envelope, destination));
+        }
+        for (name, count) in lost_counts {
+            self.losses().report(name, LossReason::Unsubscribed, count);
+        }
+        let sending = wanted.iter().map(|(message, envelope, destination)| {
+            (OutgoingMessage { message, envelope: envelope.clone() }, *destination)
         });
-        let mut outcomes = self.send(sending.collect()).await.into_iter();
-        is_wanted
-            .into_iter()
-            .map(|is_wanted| if is_wanted { outcomes.next().unwrap_or(Err(BackendError::Internal)) } else { Ok(()) })
-            .collect()
+        let mut sent = self.send(sending.collect()).await.into_iter();
+        outcomes.into_iter().map(|known| known.or_else(|| sent.next()).unwrap_or(Err(BackendError::Internal))).collect()
     }
 
     /// Whether the message's destination has not been deleted.

@@ -183,6 +183,57 @@ async fn delayed_messages_and_retries_of_a_deleted_topic_do_not_reach_a_new_one_
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_retry_that_is_due_during_a_refused_deletion_is_kept() {
+    for delay_seconds in [1, 5, 9, 20] {
+        let replica = replica_with(&["retried"]).await;
+        let deliveries = replica.pull(&["retried"]).await;
+        replica.settle(&deliveries[0], nack(delay_seconds)).await;
+        replica.broker.refuse_deletions();
+        assert!(replica.backend.delete_subscription(replica.subscription()).await.is_err());
+        wait(130).await;
+        replica.pull(&["retried"]).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_retries_of_a_deleted_subscription_leave_the_broker_without_a_loss() {
+    let replica = replica_with(&["retried"]).await;
+    let deliveries = replica.pull(&["retried"]).await;
+    replica.settle(&deliveries[0], nack(20)).await;
+    replica.backend.delete_subscription(replica.subscription()).await.unwrap();
+    wait(130).await;
+    assert_eq!(replica.broker.unacknowledged_ids(), [""; 0]);
+    assert!(replica.backend.losses().totals().is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_retry_of_a_forgotten_subscription_is_counted_as_lost_unless_it_is_created_again_in_time() {
+    let replica = replica_with(&["early", "late"]).await;
+    let deliveries = replica.pull(&["early", "late"]).await;
+    replica.settle(&deliveries[0], nack(20)).await;
+    replica.settle(&deliveries[1], nack(400)).await;
+    replica.backend.forget_subscription(replica.subscription()).await.unwrap();
+    wait(300).await;
+    replica.subscribe(SubscriptionSettings::default()).await;
+    wait(110).await;
+    replica.pull(&["late"]).await;
+    let losses = replica.backend.losses().totals();
+    assert_eq!(losses[&(QUEUE.to_owned(), crate::LossReason::Unsubscribed)].count, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_delayed_message_reaches_a_topic_that_was_forgotten() {
+    let replica = replica_with(&[]).await;
+    let not_before = Some(When::In(Duration::from_secs(20)));
+    replica.try_publish(NewMessage { not_before, ..message("delayed") }).await.unwrap();
+    QueueBackend::forget_topic(&*replica.backend, &replica.tenant, &replica.topic).await.unwrap();
+    let native = crate::Queue { name: "native".to_owned(), topic: Some("orders".to_owned()), ..Default::default() };
+    crate::Broker::create_queue(&replica.broker, &native).await.unwrap();
+    wait(30).await;
+    assert_eq!(replica.broker.unacknowledged_ids(), ["delayed"]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_deletion_at_another_replica_ends_the_session() {
     let first = replica_with(&["old"]).await;
     first.pull(&["old"]).await;

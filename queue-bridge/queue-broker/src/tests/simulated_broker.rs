@@ -1,5 +1,6 @@
 //! A broker in memory, whose publishes and connections fail on demand.
 
+use crate::limits::BROKER_DEADLINE;
 use crate::{
     Broker, Check, DeadLetterScan, Destination, Installation, Log, LogReader, LogRecord, OutgoingMessage, Queue,
     QueueCounts, ReceivedMessage, Session, Workload,
@@ -43,6 +44,7 @@ struct State {
     last_tag: u64,
     publishes: Publishes,
     refuses_consumers: bool,
+    refuses_deletions: bool,
     /// How often all consumers were disconnected.
     disconnect_count: u64,
 }
@@ -64,6 +66,11 @@ impl SimulatedBroker {
 
     pub(super) fn refuse_consumers(&self) {
         self.state.lock().refuses_consumers = true;
+    }
+
+    /// Makes the deletion of a queue fail after ten seconds.
+    pub(super) fn refuse_deletions(&self) {
+        self.state.lock().refuses_deletions = true;
     }
 
     /// Ends every consumer. The acknowledgements that it has not sent yet are lost.
@@ -184,6 +191,10 @@ impl Broker for SimulatedBroker {
     }
 
     async fn delete_queue(&self, queue: &Queue) -> Result<(), BackendError> {
+        if self.state.lock().refuses_deletions {
+            tokio::time::sleep(BROKER_DEADLINE).await;
+            return Err(KIND.unavailable("deletion is disabled"));
+        }
         self.state.lock().queues.remove(&queue.name);
         Ok(())
     }

@@ -228,9 +228,9 @@ impl Topics {
         }
     }
 
-    /// Deletes a group, as soon as its last member has left. One that has other members or may not be deleted is kept.
+    /// Deletes a group, as soon as its last member has left.
     pub(super) async fn delete_group(&self, group: &str) -> Result<(), BackendError> {
-        use RDKafkaErrorCode::{GroupAuthorizationFailed, GroupIdNotFound, NonEmptyGroup};
+        use RDKafkaErrorCode::{GroupAuthorizationFailed, GroupIdNotFound};
         // A shared client would keep asking a coordinator that has moved.
         let admin = self.clients.admin()?;
         let end = Instant::now() + BROKER_DEADLINE / 2;
@@ -242,14 +242,6 @@ impl Topics {
             match code {
                 GroupIdNotFound => return Ok(()),
                 _ if code != GroupAuthorizationFailed && Instant::now() < end => sleep(4 * POLL_INTERVAL).await,
-                GroupAuthorizationFailed | NonEmptyGroup => {
-                    tracing::warn!(
-                        group,
-                        error = code.to_string().as_str(),
-                        "the group of a deleted subscription stays"
-                    );
-                    return Ok(());
-                }
                 _ => return Err(KIND.unavailable(format!("cannot delete the group {group}: {code}"))),
             }
         }

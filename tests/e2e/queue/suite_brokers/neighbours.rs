@@ -14,6 +14,7 @@ const ON_BOTH: &[Case] = cases![
     copied_headers_give_neither_an_id_nor_an_expiry,
     a_recreated_topic_loses_no_later_message,
     a_second_installation_gets_every_message_too,
+    a_forgotten_topic_still_gets_its_delayed_messages,
     a_pull_takes_runs_of_a_key_or_ignores_keys,
     a_subscription_sets_its_own_number_of_leases,
 ];
@@ -27,6 +28,9 @@ fn policies_and_neighbours_on_rabbitmq_lose_nothing_unnoticed() {
             "message-ttl",
             json!({ "message-ttl": 500, "dead-letter-exchange": "amq.fanout", "dead-letter-routing-key": "x" }),
         ),
+        ("at-most-once", json!({ "message-ttl": 500, "dead-letter-strategy": "at-most-once" })),
+        ("placement", json!({ "queue-leader-locator": "balanced", "target-group-size": 3 })),
+        ("truncated[.]catalogue", json!({ "max-age": "5s", "stream-max-segment-size-bytes": 1_000 })),
         ("drop-head", json!({ "max-length": 5, "overflow": "drop-head" })),
         ("length-limit", json!({ "max-length-bytes": 100 })),
         ("queue-expiry[.]billing", json!({ "expires": 8_000 })),
@@ -46,6 +50,7 @@ fn policies_and_neighbours_on_rabbitmq_lose_nothing_unnoticed() {
     // By default, the broker looks for late acknowledgements once a minute.
     cluster.rabbitmq[0].control(&["eval", "application:set_env(rabbit, channel_tick_interval, 1000)."]).unwrap();
     let own: &[Case] = cases![
+        a_truncated_catalogue_is_written_again,
         returned_messages_do_not_expire_with_their_queue,
         a_new_owner_reports_a_recreated_exchange,
         a_lease_outlasts_a_consumer_timeout,
@@ -55,6 +60,8 @@ fn policies_and_neighbours_on_rabbitmq_lose_nothing_unnoticed() {
         a_foreign_queue_keeps_its_keys_in_order_through_restarts,
         listing_keeps_dead_letters_under_a_delivery_limit,
         nothing_is_dropped_under_a_message_ttl,
+        at_most_once_still_makes_dead_letters,
+        placement_changes_nothing,
         drop_head_makes_dead_letters,
         a_length_limit_refuses_publishes,
         an_unused_subscription_survives_queue_expiry,
@@ -64,6 +71,7 @@ fn policies_and_neighbours_on_rabbitmq_lose_nothing_unnoticed() {
         refusals_do_not_use_up_the_channels_of_a_connection,
         an_alternate_exchange_gets_the_unrouted_messages,
         binding_keys_can_be_set_and_changed,
+        unrouted_messages_outlast_a_forgotten_topic_and_binding_keys,
         a_priority_does_not_reorder_a_key,
         a_dead_letter_keeps_lists_and_tables,
         an_evicted_unreadable_message_is_listed_with_the_others,
@@ -77,7 +85,10 @@ fn settings_and_neighbours_on_kafka_lose_nothing_unnoticed() {
     let own: &[Case] = cases![
         compaction_is_counted,
         an_unclean_election_gets_a_warning,
-        retention_is_counted,
+        deleted_records_are_counted,
+        retention_by_time_is_counted,
+        retention_by_size_is_counted,
+        a_refused_timestamp_stores_nothing,
         every_compression_of_a_topic_is_read,
         small_messages_pass_a_low_size_limit,
         a_slow_key_stalls_only_its_partition,
@@ -87,6 +98,7 @@ fn settings_and_neighbours_on_kafka_lose_nothing_unnoticed() {
         a_tombstone_differs_from_an_empty_value,
         the_new_group_protocol_works,
         one_group_serves_two_topics,
+        a_start_cannot_move_a_named_group,
     ];
     run_cases(&[own, ON_BOTH].concat(), &cluster, &start_replicas(&cluster.config(), 1));
 }
@@ -187,6 +199,14 @@ fn a_second_installation_gets_every_message_too(client: &Client) {
     other.ack(&other.take(1));
     other.expect_counts([0, 0, 0]);
     assert_eq!(replica.metric("outrigger_queue_replicas"), Some(1.0));
+}
+
+fn a_forgotten_topic_still_gets_its_delayed_messages(client: &Client) {
+    let (_replica, other) = start_ready(client, json!({ "installation": "staying" }));
+    other.subscribe(&json!({}));
+    client.publish(&[("outrigger-delay", "10s")], "delayed");
+    assert_eq!(client.request("DELETE", "?forget=true", &[], &[]).status, 204);
+    assert_eq!(other.take_one()["data"], "delayed");
 }
 
 fn a_pull_takes_runs_of_a_key_or_ignores_keys(client: &Client) {
@@ -361,6 +381,38 @@ fn nothing_is_dropped_under_a_message_ttl(client: &Client) {
     assert!(other.dead_letters()[0]["error"].as_str().unwrap().contains("expired"));
 }
 
+fn at_most_once_still_makes_dead_letters(client: &Client) {
+    let (_replica, other) = start_ready(client, json!({ "installation": "weakened", "prefetch": 2 }));
+    other.subscribe(&json!({}));
+    publish_numbers(&other, some(20));
+    eventually("the policy has removed messages", || !other.dead_letters().is_empty());
+    account_for(&other, some(20));
+}
+
+fn placement_changes_nothing(client: &Client) {
+    client.subscribe(&json!({}));
+    publish_numbers(client, some(20));
+    assert_eq!(account_for(client, some(20)), 0);
+}
+
+fn a_truncated_catalogue_is_written_again(client: &Client) {
+    let config = json!({ "installation": "truncated" });
+    let (replica, other) = start_ready(client, config.clone());
+    other.subscribe(&json!({ "max_attempts": 4 }));
+    other.publish(&[], "kept");
+    // The broker applies the retention when it begins a segment.
+    sleep(Duration::from_secs(6));
+    for attempts in 1..=some(10) {
+        other.call("PUT", "/subscriptions/audit", &json!({ "max_attempts": attempts }));
+    }
+    eventually("the replica notices", || replica.process.printed().contains("a policy has removed records"));
+    let (_second, reader) = start_ready(client, config);
+    eventually("a new replica knows the subscription", || {
+        reader.request("GET", "/subscriptions/billing", &[], &[]).text().contains(r#""max_attempts":4"#)
+    });
+    assert_eq!(reader.take_one()["data"], "kept");
+}
+
 fn drop_head_makes_dead_letters(client: &Client) {
     let (_replica, other) = start_ready(client, json!({ "installation": "dropping", "prefetch": 2 }));
     other.subscribe(&json!({}));
@@ -445,6 +497,15 @@ fn binding_keys_can_be_set_and_changed(client: &Client) {
     assert_eq!(client.request("PUT", "/subscriptions/audit", &[], br#"{"queue": "payments inbox"}"#).status, 400);
 }
 
+fn unrouted_messages_outlast_a_forgotten_topic_and_binding_keys(client: &Client) {
+    publish_numbers(client, some(25));
+    assert_eq!(client.request("DELETE", "?forget=true", &[], &[]).status, 204);
+    client.subscribe(&json!({ "binding_keys": ["order.*"] }));
+    client.expect_none();
+    client.subscribe(&json!({ "binding_keys": [] }));
+    client.take(some(25));
+}
+
 fn a_priority_does_not_reorder_a_key(client: &Client) {
     let priorities = ["0", "1", "9", "2"];
     client.publish_batch(
@@ -503,7 +564,7 @@ fn an_unclean_election_gets_a_warning(client: &Client) {
     assert!(report.contains("set unclean.leader.election.enable=false"), "{report}");
 }
 
-fn retention_is_counted(client: &Client) {
+fn deleted_records_are_counted(client: &Client) {
     neighbour(client, "create", &json!([client.topic]));
     client.subscribe(&json!({}));
     publish_numbers(client, some(50) + 10);
@@ -511,6 +572,39 @@ fn retention_is_counted(client: &Client) {
     client.ack(&client.take(10));
     client.expect_counts([0, 0, 0]);
     expect_loss(client, "retention", some(50));
+}
+
+fn retention_by_time_is_counted(client: &Client) {
+    neighbour(client, "create", &json!([client.topic]));
+    client.subscribe(&json!({}));
+    publish_numbers(client, some(50));
+    neighbour(client, "configure", &json!([client.topic, { "retention.ms": "1" }]));
+    expect_loss(client, "retention", some(50));
+    client.expect_counts([0, 0, 0]);
+}
+
+fn retention_by_size_is_counted(client: &Client) {
+    neighbour(client, "create", &json!([client.topic, 1, { "retention.bytes": "1", "segment.ms": "1000" }]));
+    client.subscribe(&json!({}));
+    publish_numbers(client, some(50));
+    // Only a later record closes the segment.
+    sleep(Duration::from_millis(1_100));
+    client.publish(&[], "last");
+    expect_loss(client, "retention", some(50));
+    assert_eq!(client.take_one()["data"], "last");
+}
+
+fn a_refused_timestamp_stores_nothing(client: &Client) {
+    let config = json!({ "message.timestamp.before.max.ms": "0", "message.timestamp.after.max.ms": "0" });
+    neighbour(client, "create", &json!([client.topic, 1, config]));
+    let mut confirmed_count = 0;
+    // A record passes only if it arrives within the millisecond of its timestamp.
+    eventually("a publish is refused with the reason", || {
+        let response = client.request("POST", "/messages", &[], b"late");
+        confirmed_count += u64::from(response.status == 201);
+        response.status == 503 && response.text().contains("check the clocks")
+    });
+    assert_eq!(client.call("GET", "", &Value::Null)["messages"], confirmed_count);
 }
 
 fn every_compression_of_a_topic_is_read(client: &Client) {
@@ -606,4 +700,12 @@ fn one_group_serves_two_topics(client: &Client) {
             assert_eq!(member.take_one()["data"], round.to_string(), "the earlier message is still leased");
         }
     }
+}
+
+fn a_start_cannot_move_a_named_group(client: &Client) {
+    client.publish(&[], "unread");
+    let response = client.request("PUT", "/subscriptions/billing", &[], br#"{"group": "theirs", "start": "latest"}"#);
+    assert_eq!(response.status, 400, "{}", response.text());
+    client.subscribe(&json!({ "group": "theirs" }));
+    assert_eq!(client.take_one()["data"], "unread");
 }
