@@ -26,7 +26,7 @@ pub enum BackendError {
         capability: Capability,
     },
     /// A topic or subscription is missing and may not be created on first use.
-    #[error("{0}; check the name, or create it with PUT, since queue.backend.auto_create is off")]
+    #[error("{} does not exist, and queue.backend.auto_create is off; check its name, or create it with PUT", missing_name(.0))]
     NotCreated(QueueError),
     /// The broker cannot be reached, or refuses for now. Nothing has changed.
     #[error("{} is unavailable: {reason}", backend.name())]
@@ -147,4 +147,15 @@ impl BackendKind {
     pub fn unsupported(self, capability: Capability) -> BackendError {
         BackendError::Unsupported { backend: self, capability }
     }
+}
+
+/// Names what is missing. The error's own text would promise that its first use creates it.
+fn missing_name(error: &QueueError) -> String {
+    if let QueueError::NoTopic(topic) = error {
+        return format!("the topic {topic:?}");
+    }
+    if let QueueError::NoSubscription(subscription) = error {
+        return format!("the subscription {subscription:?}");
+    }
+    "the topic or subscription".to_owned()
 }

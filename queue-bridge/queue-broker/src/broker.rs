@@ -143,6 +143,11 @@ pub trait Broker: Send + Sync {
         Ok(())
     }
 
+    /// Fails if another program's queue is of a kind whose messages a subscription would lose. Changes nothing.
+    async fn check_takeover(&self, _queue: &Queue) -> Result<(), BackendError> {
+        Ok(())
+    }
+
     /// Creates a queue with its dead letters, unless it exists.
     async fn create_queue(&self, queue: &Queue) -> Result<(), BackendError>;
 

@@ -22,7 +22,7 @@ use async_trait::async_trait;
 use basics::KIB;
 use dead_letters::DeadLetters;
 use futures_util::future::try_join_all;
-use layout::{Absence, Declarer, Layout};
+use layout::{Absence, Declarer, Layout, Obstacle};
 use link::Link;
 use parking_lot::Mutex;
 use publisher::Publisher;
@@ -183,6 +183,20 @@ impl Broker for RabbitMq {
             return Err(QueueError::Invalid(message).into());
         }
         Ok(())
+    }
+
+    async fn check_takeover(&self, queue: &Queue) -> Result<(), BackendError> {
+        let Some(obstacle) = self.admin.run(async |connection| self.layout.obstacle(connection, queue).await).await?
+        else {
+            return Ok(());
+        };
+        let reason = match obstacle {
+            Obstacle::Transient => "is not durable, so a restart of the broker would lose its messages",
+            Obstacle::AutoDelete => "is an auto-delete queue, so a restart of a replica would lose its messages",
+            Obstacle::Stream => "is a stream, which does not remember what was acknowledged",
+        };
+        let name = self.layout.source(queue);
+        Err(QueueError::Invalid(format!("{name} {reason}; give the subscription another queue")).into())
     }
 
     async fn create_queue(&self, queue: &Queue) -> Result<(), BackendError> {

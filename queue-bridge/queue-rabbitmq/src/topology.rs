@@ -1,10 +1,10 @@
 //! Single operations on queues, exchanges and bindings. Each has a channel of its own, since a refusal closes it.
 
 use crate::connection::within;
-use crate::error::{NOT_FOUND, RabbitError};
+use crate::error::{NOT_FOUND, PRECONDITION_FAILED, RabbitError};
 use lapin::options::{
-    ExchangeDeclareOptions, ExchangeDeleteOptions, ExchangeUnbindOptions, QueueBindOptions, QueueDeclareOptions,
-    QueueDeleteOptions, QueuePurgeOptions,
+    BasicConsumeOptions, BasicQosOptions, ExchangeDeclareOptions, ExchangeDeleteOptions, ExchangeUnbindOptions,
+    QueueBindOptions, QueueDeclareOptions, QueueDeleteOptions, QueuePurgeOptions,
 };
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{Channel, Connection, ExchangeKind};
@@ -66,6 +66,19 @@ pub(crate) async fn declare_stream(
     arguments.insert("x-queue-type".into(), AMQPValue::LongString("stream".into()));
     let durable = QueueDeclareOptions { durable: true, ..QueueDeclareOptions::default() };
     within("declare the stream", channel.queue_declare(name.into(), durable, arguments)).await.map(drop)
+}
+
+/// Tells whether an existing queue is a stream. Other queues refuse a consumer with an offset, before they deliver anything.
+pub(crate) async fn is_stream(connection: &Connection, name: &str) -> Result<bool, RabbitError> {
+    let channel = open_channel(connection).await?;
+    within("set the prefetch count", channel.basic_qos(1, BasicQosOptions::default())).await?;
+    let mut arguments = FieldTable::default();
+    arguments.insert("x-stream-offset".into(), AMQPValue::LongString("next".into()));
+    let consume = channel.basic_consume(name.into(), "".into(), BasicConsumeOptions::default(), arguments);
+    match within("start the consumer", consume).await {
+        Err(error) if error.reply_code() == Some(PRECONDITION_FAILED) => Ok(false),
+        started => started.map(|_| true),
+    }
 }
 
 pub(crate) async fn delete_queue(connection: &Connection, name: &str) -> Result<(), RabbitError> {

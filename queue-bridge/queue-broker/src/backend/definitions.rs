@@ -214,6 +214,7 @@ impl BrokerBackend {
         };
         self.check_source_is_free(&queue)?;
         self.broker.plan_queue(&mut queue).await?;
+        self.broker.check_takeover(&queue).await?;
         self.ensure_topic(subscription.tenant, subscription.topic).await?;
         let subscription = Subscription { id: subscription.to_id(), queue, settings };
         self.broker.create_queue(&subscription.queue).await?;

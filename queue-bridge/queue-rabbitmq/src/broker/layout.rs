@@ -9,7 +9,7 @@ use crate::connection::within;
 use crate::error::{ACCESS_REFUSED, NOT_FOUND, PRECONDITION_FAILED, RabbitError};
 use crate::topology::{
     Binding, REST, declare_exchange, declare_quorum_queue, declare_stream, delete_exchange, delete_queue, has_exchange,
-    look_up, message_count, open_channel,
+    is_stream, look_up, message_count, open_channel,
 };
 use lapin::options::{ExchangeBindOptions, ExchangeDeclareOptions};
 use lapin::types::{AMQPValue, FieldTable};
@@ -35,6 +35,14 @@ pub(super) enum Declarer {
     /// It has no dead letter exchange.
     EarlierVersion,
     AnotherProgram,
+}
+
+/// Why another program's queue cannot hold the messages of a subscription.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Obstacle {
+    Transient,
+    AutoDelete,
+    Stream,
 }
 
 /// What it means when a queue is missing.
@@ -364,6 +372,30 @@ impl Layout {
             }
         }
         Ok(Some(Declarer::AnotherProgram))
+    }
+
+    /// Examines an existing queue. RabbitMQ refuses another declaration with the first property that differs.
+    pub(super) async fn obstacle(
+        &self,
+        connection: &Connection,
+        queue: &Queue,
+    ) -> Result<Option<Obstacle>, RabbitError> {
+        let name = self.source(queue);
+        if queue.is_managed || message_count(connection, &name).await?.is_none() {
+            return Ok(None);
+        }
+        let refusal = match declare_quorum_queue(connection, &name, self.arguments(&self.eviction_stream(queue))).await
+        {
+            Err(error) if matches!(error.reply_code(), Some(PRECONDITION_FAILED | ACCESS_REFUSED)) => error.to_string(),
+            declared => return declared.map(|()| None),
+        };
+        if refusal.contains("inequivalent arg 'durable'") {
+            return Ok(Some(Obstacle::Transient));
+        }
+        if refusal.contains("inequivalent arg 'auto_delete'") {
+            return Ok(Some(Obstacle::AutoDelete));
+        }
+        Ok(is_stream(connection, &name).await?.then_some(Obstacle::Stream))
     }
 
     /// Fails if the user may not delete what was declared for a subscription. Declaring takes the same permission.

@@ -4,7 +4,7 @@ use super::RabbitMq;
 use super::layout::Declarer;
 use crate::topology::{Binding, delete_exchange, open_channel, verify_exchange};
 use queue_backend::{BackendError, BackendKind};
-use queue_broker::{Check, Queue, Severity, Workload, delay_queues};
+use queue_broker::{Broker, Check, Queue, Severity, Workload, delay_queues};
 
 impl RabbitMq {
     pub(super) async fn verify_workload(&self, workload: &Workload) -> Vec<Check> {
@@ -22,7 +22,11 @@ impl RabbitMq {
         }
         for queue in &workload.queues {
             let subject = format!("consuming {}", self.layout.source(queue));
-            checks.push(Check::new(subject, Severity::Failure, self.check_consumption(queue).await));
+            let outcome = match self.check_consumption(queue).await {
+                Ok(()) => self.check_takeover(queue).await,
+                refused => refused,
+            };
+            checks.push(Check::new(subject, Severity::Failure, outcome));
         }
         for queue in workload.queues.iter().cloned().chain(delay_queues()) {
             if let Err(error) = self.check_protection(&queue).await {

@@ -71,6 +71,7 @@ fn policies_and_neighbours_on_rabbitmq_lose_nothing_unnoticed() {
         refusals_do_not_use_up_the_channels_of_a_connection,
         an_alternate_exchange_gets_the_unrouted_messages,
         binding_keys_can_be_set_and_changed,
+        a_queue_that_would_lose_messages_is_not_taken_over,
         unrouted_messages_outlast_a_forgotten_topic_and_binding_keys,
         a_priority_does_not_reorder_a_key,
         a_dead_letter_keeps_lists_and_tables,
@@ -504,6 +505,22 @@ fn unrouted_messages_outlast_a_forgotten_topic_and_binding_keys(client: &Client)
     client.expect_none();
     client.subscribe(&json!({ "binding_keys": [] }));
     client.take(some(25));
+}
+
+fn a_queue_that_would_lose_messages_is_not_taken_over(client: &Client) {
+    let stream = json!({ "x-queue-type": "stream", "x-max-length-bytes": 1_000_000 });
+    for (queue, declaration, reason) in [
+        ("fleeting", json!({ "durable": false }), "is not durable"),
+        ("vanishing", json!({ "durable": true, "auto_delete": true }), "is an auto-delete queue"),
+        ("replayed", json!({ "durable": true, "arguments": stream }), "is a stream"),
+    ] {
+        neighbour(client, "declare", &json!([queue, declaration]));
+        let settings = json!({ "queue": queue }).to_string();
+        let response = client.request("PUT", "/subscriptions/billing", &[], settings.as_bytes());
+        assert!(response.status == 400 && response.text().contains(reason), "{}", response.text());
+        assert_eq!(client.request("GET", "", &[], &[]).status, 404);
+        neighbour(client, "declare", &json!([queue, { "passive": true }]));
+    }
 }
 
 fn a_priority_does_not_reorder_a_key(client: &Client) {

@@ -36,6 +36,9 @@ class RabbitMq:
         self.channel.queue_declare(queue, durable=True, arguments=arguments)
         self.channel.queue_bind(queue, topic, key)
 
+    def declare(self, queue, options):
+        self.channel.queue_declare(queue, **options)
+
     def recreate(self, topic):
         self.channel.exchange_delete(topic)
         self.bind(topic, f"{topic}.neighbour", "#", {})
