@@ -4,6 +4,7 @@
 //! An exchange drops a message that no queue is bound for. So publishes are mandatory, and a returned message goes to the
 //! topic's queue of unrouted messages, which the first subscription consumes before its own.
 
+mod audit;
 mod consumer;
 mod copies;
 mod dead_letters;
@@ -25,7 +26,7 @@ use futures_util::future::try_join_all;
 use layout::{Absence, Declarer, Layout, Obstacle};
 use link::Link;
 use parking_lot::Mutex;
-use publisher::Publisher;
+use publisher::{Publisher, routing_key};
 use queue_backend::{BackendError, BackendKind, Capability};
 use queue_broker::{
     Broker, BrokerContext, Check, DeadLetterScan, Destination, Log, LogReader, OutgoingMessage, Queue, QueueCounts,
@@ -247,6 +248,7 @@ impl Broker for RabbitMq {
             self.layout.backlog(queue).into_iter().chain([self.layout.returned(queue), self.layout.source(queue)])
         {
             self.admin.run(async |connection| purge_queue(connection, &name).await).await?;
+            self.layout.audits.lock().reset(&queue.name);
         }
         Ok(())
     }
@@ -261,13 +263,26 @@ impl Broker for RabbitMq {
                 self.admin.run(async |connection| self.layout.count_returned(connection, queue).await).await?;
             counts.waiting += returned;
             counts.needs_consumer = returned > 0;
+            self.admin.run(async |connection| self.layout.audit(connection, queue).await).await?;
         }
         counts.waiting += self.admin.run(async |connection| self.layout.count(connection, &name).await).await?;
         Ok(counts)
     }
 
     async fn publish(&self, to: &Destination, messages: &[OutgoingMessage<'_>]) -> Vec<Result<(), BackendError>> {
-        self.publish_routed(to, messages).await
+        let Destination::Topic(topic) = to else { return self.publish_routed(to, messages).await };
+        let periods = self.layout.audits.lock().periods(topic);
+        let outcomes = self.publish_routed(to, messages).await;
+        if !periods.is_empty() {
+            // The broker may drop a message that has an expiry of its own.
+            let lasting = messages
+                .iter()
+                .zip(&outcomes)
+                .filter(|(outgoing, outcome)| outcome.is_ok() && outgoing.envelope.expires_at.is_none());
+            let routing_keys = Vec::from_iter(lasting.map(|(outgoing, _)| routing_key(outgoing.message, topic)));
+            self.layout.audits.lock().note_confirmed(&periods, &routing_keys);
+        }
+        outcomes
     }
 
     async fn consume(&self, session: &Session) -> Result<(), BackendError> {

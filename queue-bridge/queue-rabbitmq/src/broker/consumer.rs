@@ -132,6 +132,7 @@ pub(super) async fn run(broker: &RabbitMq, session: &Session) -> Result<(), Back
             evaluated_count: 0,
         };
         let outcome = feed.run(&connection).await;
+        broker.layout.audits.lock().end_consuming(&session.queue().name);
         if outcome.is_err() {
             // The broker takes the messages back, so they must not be leased or settled any more.
             session.close();
@@ -253,6 +254,10 @@ impl Feed<'_> {
         let consume =
             channel.basic_consume(queue.into(), "".into(), BasicConsumeOptions::default(), FieldTable::default());
         self.consumers.push(within("start the consumer", consume).await?);
+        let layout = &self.broker.layout;
+        if queue == layout.source(self.session.queue()) {
+            layout.audits.lock().begin_consuming(self.session.queue(), Instant::now().into_std());
+        }
         Ok(())
     }
 
@@ -262,6 +267,7 @@ impl Feed<'_> {
         connection: &Connection,
         channel: &Channel,
     ) -> Result<(), RabbitError> {
+        self.broker.layout.audits.lock().note_fetched(&self.session.queue().name, batch.len() as u64);
         let planned = self.deliver(batch);
         self.publish_copies(&planned).await;
         self.acknowledge(connection, channel, if planned.is_empty() { Flush::UpToGap } else { Flush::All }).await

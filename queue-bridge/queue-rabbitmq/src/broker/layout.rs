@@ -5,6 +5,7 @@
 //! - an exchange or a queue that another program has declared keeps its arguments and bindings, and such a queue is not deleted;
 //! - nothing is published to the default exchange, because that permission opens every queue of the virtual host.
 
+use super::audit::{Audits, Reading};
 use crate::connection::within;
 use crate::error::{ACCESS_REFUSED, NOT_FOUND, PRECONDITION_FAILED, RabbitError};
 use crate::topology::{
@@ -17,6 +18,7 @@ use lapin::{Connection, ExchangeKind};
 use parking_lot::Mutex;
 use queue_broker::{BrokerContext, LossReason, Queue};
 use std::collections::HashMap;
+use std::time::Instant;
 
 /// How long a message may stay unacknowledged before the broker closes its channel: 24 days instead of 30 minutes. Leases,
 /// retry pauses and delay steps are longer than that default.
@@ -70,13 +72,21 @@ pub(super) struct Layout {
     known_counts: Mutex<HashMap<String, u64>>,
     /// By the name of that exchange and the generation of its subscription.
     watches: Mutex<HashMap<(String, u32), Watch>>,
+    pub(super) audits: Mutex<Audits>,
 }
 
 impl Layout {
     pub(super) fn new(context: BrokerContext) -> Layout {
         let router = context.installation.singleton("queues");
         let evicted = context.installation.singleton("evicted");
-        Layout { context, router, evicted, known_counts: Mutex::default(), watches: Mutex::default() }
+        Layout {
+            context,
+            router,
+            evicted,
+            known_counts: Mutex::default(),
+            watches: Mutex::default(),
+            audits: Mutex::default(),
+        }
     }
 
     pub(super) fn source(&self, queue: &Queue) -> String {
@@ -118,6 +128,20 @@ impl Layout {
         let Some(count) = message_count(connection, name).await? else { return Ok(0) };
         self.known_counts.lock().insert(name.to_owned(), count);
         Ok(count)
+    }
+
+    /// Samples a queue of another program if that is due, and reports the messages that the broker has dropped from it.
+    pub(super) async fn audit(&self, connection: &Connection, queue: &Queue) -> Result<(), RabbitError> {
+        let Some(period) = self.audits.lock().begin_sample(queue, Instant::now()) else { return Ok(()) };
+        let dead_records = message_count(connection, &self.dead_letters(&queue.name)).await?.unwrap_or(0);
+        let Some(found) = look_up(connection, &self.source(queue)).await? else { return Ok(()) };
+        let reading =
+            Reading { waiting: found.message_count().into(), consumer_count: found.consumer_count(), dead_records };
+        let lost_count = self.audits.lock().end_sample(&queue.name, period, reading);
+        if lost_count > 0 {
+            self.context.losses.report(&queue.name, LossReason::Retention, lost_count);
+        }
+        Ok(())
     }
 
     /// Notes messages that a queue has beyond its last count.
@@ -242,6 +266,7 @@ impl Layout {
         }
         let name = self.source(queue);
         let known = self.take_known(&name);
+        self.audits.lock().reset(&queue.name);
         if absence == Absence::Loss {
             self.context.losses.report(&queue.name, LossReason::Deleted, known);
         }

@@ -270,10 +270,7 @@ impl RabbitMq {
     fn frame<'f>(&'f self, target: Target<'f>, outgoing: &'f OutgoingMessage<'_>) -> Frame<'f> {
         let OutgoingMessage { message, envelope } = outgoing;
         let (exchange, routing_key, expires_at) = match target {
-            Target::Exchange(topic) => {
-                let key = message.headers.iter().rfind(|(name, _)| name == ROUTING_KEY).and_then(|(_, key)| key.text());
-                (topic, key.unwrap_or(topic), envelope.expires_at)
-            }
+            Target::Exchange(topic) => (topic, routing_key(message, topic), envelope.expires_at),
             // The broker must not expire a dead letter.
             Target::Queue(name) | Target::Stream(name) => (self.layout.router.as_str(), name, None),
         };
@@ -304,6 +301,12 @@ enum Target<'t> {
     /// By its key at the router.
     Queue(&'t str),
     Stream(&'t str),
+}
+
+/// The key with which a message is published to a topic.
+pub(super) fn routing_key<'m>(message: &'m queue_engine::NewMessage, topic: &'m str) -> &'m str {
+    let header = message.headers.iter().rfind(|(name, _)| name == ROUTING_KEY);
+    header.and_then(|(_, key)| key.text()).unwrap_or(topic)
 }
 
 /// Asks the backend to restore the destination.

@@ -51,6 +51,7 @@ fn policies_and_neighbours_on_rabbitmq_lose_nothing_unnoticed() {
     cluster.rabbitmq[0].control(&["eval", "application:set_env(rabbit, channel_tick_interval, 1000)."]).unwrap();
     let own: &[Case] = cases![
         a_truncated_catalogue_is_written_again,
+        what_a_foreign_queue_drops_is_counted,
         returned_messages_do_not_expire_with_their_queue,
         a_new_owner_reports_a_recreated_exchange,
         a_lease_outlasts_a_consumer_timeout,
@@ -287,6 +288,49 @@ fn a_foreign_queue_keeps_its_keys_in_order_through_restarts(client: &Client) {
         other.ack(&[message]);
     }
     other.expect_counts([0, 0, 0]);
+}
+
+fn what_a_foreign_queue_drops_is_counted(client: &Client) {
+    let count = some(40);
+    let (replica, _) = start_ready(client, json!({ "installation": "audited", "prefetch": 2 }));
+    let owner = Client::new(&[replica.address()], &client.topic);
+    let queues = [
+        ("drained", json!({ "x-queue-type": "quorum" }), 0),
+        ("purged", json!({}), 0),
+        ("unread", json!({}), 0),
+        ("ttl", json!({ "x-message-ttl": 500 }), count),
+        ("length", json!({ "x-queue-type": "quorum", "x-max-length": 3 }), count - 3),
+        ("short", json!({ "x-max-length": 5 }), count - 5),
+    ];
+    for (name, arguments, _) in &queues {
+        neighbour(client, "bind", &json!([client.topic, name, "order.*", arguments]));
+        owner.call("PUT", &format!("/subscriptions/{name}"), &json!({ "queue": name, "binding_keys": ["order.*"] }));
+    }
+    let message = |key: &str| json!({ "data": 0, "headers": { "amqp-routing-key": key } });
+    for _ in 0..count {
+        owner.publish_batch([message("order.paid"), message("cart.left")].into_iter());
+    }
+    assert!(owner.request("POST", "/subscriptions/purged/purge", &[], &[]).status < 300);
+    let mut settle = json!([]);
+    let mut pulled_count = 0;
+    eventually("one queue is drained", || {
+        let response = owner.call("POST", "/subscriptions/drained/pull", &json!({ "wait_ms": 500, "settle": settle }));
+        settle =
+            Value::from_iter(response.get("batch_receipt").map(|batch| json!({ "receipt": batch, "action": "ack" })));
+        pulled_count += response["messages"].as_array().unwrap().len();
+        pulled_count == count
+    });
+    // The queues without losses come last, when their samples are at least as far.
+    for (name, _, dropped_count) in queues.iter().rev() {
+        let source = format!("{}.{name}", client.topic);
+        let series = format!(r#"outrigger_queue_lost_messages_total{{source="{source}",reason="retention"}}"#);
+        // The count leaves out the few messages that are published during a sample.
+        let dropped = *dropped_count as f64;
+        eventually(&format!("{name} has lost at most {dropped} messages, and most are counted"), || {
+            let counted = replica.metric(&series).unwrap_or(0.0);
+            if (dropped / 2.0..=dropped).contains(&counted) { Ok(()) } else { Err(counted) }
+        });
+    }
 }
 
 fn returned_messages_do_not_expire_with_their_queue(client: &Client) {
