@@ -338,8 +338,15 @@ impl Catalogue {
             Destination::DeadLetters(queue) => &Destination::Queue(queue.clone()),
             Destination::Topic(_) | Destination::Queue(_) => destination,
         };
-        let current_generation = self.generation(defined).unwrap_or_else(|| self.next_generation(defined));
-        generation < current_generation
+        match self.generation(defined) {
+            Some(current) => generation < current,
+            None => self.deleted.get(defined).is_some_and(|last| generation <= last.generation),
+        }
+    }
+
+    /// Tells whether a destination is not defined any more, but was left at the broker.
+    pub(crate) fn is_forgotten(&self, destination: &Destination) -> bool {
+        self.generation(destination).is_none() && self.deleted.get(destination).is_some_and(|last| last.is_kept)
     }
 
     /// Decides on a message that waited in a delay step, or among the unrouted ones, for `destination`.
@@ -361,14 +368,15 @@ impl Catalogue {
             // An unrouted message has no time of delivery, and would only come back.
             Destination::Topic(_) => envelope.deliver_at.is_some(),
             // The subscription may be created again before the message is due.
-            Destination::Queue(_) | Destination::DeadLetters(_) => is_replaced || envelope.deliver_at > Some(now),
+            Destination::Queue(_) | Destination::DeadLetters(_) => envelope.deliver_at > Some(now),
         };
         if is_reachable { Disposition::Send } else { Disposition::Lose }
     }
 
     /// The generation of a new topic or queue. Two replicas that create it at once arrive at the same.
+    /// One that was kept at the broker continues its generation, and so still gets its delayed messages.
     pub(crate) fn next_generation(&self, destination: &Destination) -> u32 {
-        self.deleted.get(destination).map_or(0, |last| last.generation.saturating_add(1))
+        self.deleted.get(destination).map_or(0, |last| last.generation.saturating_add(u32::from(!last.is_kept)))
     }
 }
 

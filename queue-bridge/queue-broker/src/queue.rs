@@ -12,7 +12,7 @@ pub struct Queue {
     pub topic: Option<String>,
     /// Whether it gets the messages that its topic received while it had no subscription.
     pub takes_backlog: bool,
-    /// How many queues of the same name were deleted before it.
+    /// How many queues of the same name were deleted before it, not counting those that stayed at the broker.
     pub generation: u32,
     /// The group or queue that the subscription has named.
     pub source: Option<String>,

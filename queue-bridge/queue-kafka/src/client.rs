@@ -20,6 +20,7 @@ use crate::layout::{Purpose, dead_topic, queue_topics, waiting_topic};
 use crate::settings::KafkaSettings;
 use async_trait::async_trait;
 use audit::Audit;
+use basics::Timestamp;
 use clients::{Clients, KIND, Producers};
 use parking_lot::Mutex;
 use queue_backend::{BackendError, BackendKind};
@@ -40,8 +41,8 @@ pub(crate) struct Kafka {
     clients: Clients,
     producers: Producers,
     topics: Arc<Topics>,
-    /// By the names of their queues, each with the generation that it is of.
-    audits: Mutex<HashMap<String, (u32, SharedAudit)>>,
+    /// By the names of their queues, each with the time at which its queue was created.
+    audits: Mutex<HashMap<String, (Timestamp, SharedAudit)>>,
     /// The positions of the running sessions, by their queues.
     running: Mutex<HashMap<String, Weak<Mutex<offsets::Positions>>>>,
     known_commits: Mutex<HashMap<String, offsets::KnownCommits>>,
@@ -75,13 +76,13 @@ impl Kafka {
 
     fn audit(&self, queue: &Queue) -> SharedAudit {
         let mut audits = self.audits.lock();
-        if let Some((generation, audit)) = audits.get(&queue.name)
-            && *generation == queue.generation
+        if let Some((created_at, audit)) = audits.get(&queue.name)
+            && *created_at == queue.created_at
         {
             return audit.clone();
         }
         let audit = Arc::new(Mutex::new(Audit::new(queue.name.clone(), self.clients.context.losses.clone())));
-        audits.insert(queue.name.clone(), (queue.generation, audit.clone()));
+        audits.insert(queue.name.clone(), (queue.created_at, audit.clone()));
         audit
     }
 }

@@ -20,7 +20,7 @@ use crate::connection::Endpoints;
 use crate::properties::ROUTING_KEY;
 use crate::topology::{Binding, delete_exchange, has_exchange, message_count, purge_queue};
 use async_trait::async_trait;
-use basics::KIB;
+use basics::{KIB, Timestamp};
 use dead_letters::DeadLetters;
 use futures_util::future::try_join_all;
 use layout::{Absence, Declarer, Layout, Obstacle};
@@ -175,6 +175,12 @@ impl Broker for RabbitMq {
         self.check_consumption(queue).await?;
         let declarer = self.admin.run(async |connection| self.layout.declarer(connection, queue).await).await?;
         queue.is_managed = declarer != Some(Declarer::AnotherProgram);
+        let has_wildcard =
+            queue.binding_keys.iter().flat_map(|key| key.split('.')).any(|word| word == "*" || word == "#");
+        if has_wildcard && self.admin.run(async |connection| layout::is_direct(connection, &topic).await).await? {
+            let message = format!("{topic} is a direct exchange, which has no wildcards; name each routing key");
+            return Err(QueueError::Invalid(message).into());
+        }
         if !queue.is_managed || !queue.binding_keys.is_empty() {
             // Its bindings decide what it gets.
             queue.takes_backlog = false;
@@ -294,7 +300,7 @@ impl Broker for RabbitMq {
     }
 
     async fn scan_evicted(&self) -> Result<Option<Box<dyn DeadLetterScan>>, BackendError> {
-        let evicted = DeadLetters::new(self, self.layout.evicted.clone(), 0);
+        let evicted = DeadLetters::new(self, self.layout.evicted.clone(), Timestamp::default());
         if evicted.count(self).await? == 0 {
             return Ok(None);
         }

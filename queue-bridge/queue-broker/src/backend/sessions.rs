@@ -7,13 +7,13 @@ use crate::leases::InheritedLeases;
 use crate::limits::{BROKER_DEADLINE, MOVE_DEADLINE, OPEN_DEADLINE, RETRY_PAUSE, SESSION_IDLE};
 use crate::losses::LossReason;
 use crate::names;
-use crate::queue::Queue;
+use crate::queue::{Destination, Queue};
 use crate::session::{Phase, Session};
 use crate::window::Republish;
 use basics::{Timestamp, ignore_error};
 use queue_backend::{BackendError, PullOutcome, QueueBackend};
 use queue_engine::{Action, PullRequest, Receipt, SettleOutcome, SubscriptionRef, SubscriptionSettings};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
@@ -269,13 +269,10 @@ impl BrokerBackend {
 
     /// A delayed message that is dropped, because its topic or subscription was deleted meanwhile, counts as sent.
     pub(super) async fn send_republishes(&self, republishes: &[Republish]) -> Vec<Result<(), BackendError>> {
-        // This replica may not have read the latest definitions yet, and a dropped message cannot be recovered. Reading
-        // back a marker proves that the catalogue is current.
-        if !republishes.iter().all(|republish| self.has_destination(republish))
-            && let Err(error) = self.write("marker", Change::Marker).await
-        {
-            return republishes.iter().map(|_| Err(error.repeated(self.kind()))).collect();
-        }
+        let missing_topics = match self.examine_deleted(republishes).await {
+            Ok(topics) => topics,
+            Err(error) => return republishes.iter().map(|_| Err(error.repeated(self.kind()))).collect(),
+        };
         let now = self.context.clock.now();
         // `None` stands for the outcome of a message that is sent below.
         let mut outcomes = Vec::with_capacity(republishes.len());
@@ -289,7 +286,10 @@ impl BrokerBackend {
                 outcomes.push(Some(Err(self.kind().unavailable("the subscription is being deleted"))));
                 continue;
             }
-            let disposition = self.catalogue.read().disposition(destination, &envelope, now);
+            let mut disposition = self.catalogue.read().disposition(destination, &envelope, now);
+            if disposition == Disposition::Send && missing_topics.contains(destination) {
+                disposition = Disposition::Lose;
+            }
             match disposition {
                 Disposition::Send => {}
                 Disposition::Postpone(until) => envelope.deliver_at = envelope.deliver_at.max(Some(until)),
@@ -312,6 +312,30 @@ impl BrokerBackend {
         });
         let mut sent = self.send(sending.collect()).await.into_iter();
         outcomes.into_iter().map(|known| known.or_else(|| sent.next()).unwrap_or(Err(BackendError::Internal))).collect()
+    }
+
+    /// Confirms that the destinations of some messages were deleted. Returns the forgotten topics among them that the broker lacks,
+    /// which a publish would create again.
+    async fn examine_deleted(&self, republishes: &[Republish]) -> Result<Vec<Destination>, BackendError> {
+        let orphans = republishes.iter().filter(|republish| !self.has_destination(republish));
+        let deleted = BTreeSet::from_iter(orphans.map(|republish| &republish.destination));
+        let mut missing_topics = Vec::new();
+        if deleted.is_empty() {
+            return Ok(missing_topics);
+        }
+        // This replica may not have read the latest definitions yet, and a dropped message cannot be recovered. Reading
+        // back a marker proves that the catalogue is current.
+        self.write("marker", Change::Marker).await?;
+        for destination in deleted {
+            let is_forgotten = self.catalogue.read().is_forgotten(destination);
+            if let Destination::Topic(topic) = destination
+                && is_forgotten
+                && !self.broker.has_topic(topic).await?
+            {
+                missing_topics.push(destination.clone());
+            }
+        }
+        Ok(missing_topics)
     }
 
     /// Whether the message's destination has not been deleted.

@@ -215,6 +215,8 @@ async fn a_retry_of_a_forgotten_subscription_is_counted_as_lost_unless_it_is_cre
     replica.backend.forget_subscription(replica.subscription()).await.unwrap();
     wait(300).await;
     replica.subscribe(SubscriptionSettings::default()).await;
+    replica.backend.forget_subscription(replica.subscription()).await.unwrap();
+    replica.subscribe(SubscriptionSettings::default()).await;
     wait(110).await;
     replica.pull(&["late"]).await;
     let losses = replica.backend.losses().totals();

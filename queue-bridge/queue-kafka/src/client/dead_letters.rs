@@ -7,6 +7,7 @@ use super::clients::{Clients, KIND, OffLoop, Reporter};
 use super::records::{confirmed, received};
 use crate::layout::{Purpose, dead_topic};
 use async_trait::async_trait;
+use basics::Timestamp;
 use parking_lot::Mutex;
 use queue_backend::BackendError;
 use queue_backend::limits::PULL_BYTES_MAX;
@@ -26,7 +27,7 @@ use xxhash_rust::xxh3::xxh3_128;
 #[derive(Debug, Default)]
 pub(super) struct Index {
     /// Tells a subscription from an earlier one of the same name, and so its topic too.
-    generation: u32,
+    created_at: Timestamp,
     topic_id: Option<u64>,
     /// Offsets by the hashes of the keys.
     offsets: HashMap<u128, i64>,
@@ -88,13 +89,13 @@ pub(super) async fn refresh(kafka: &Kafka, queue: &Queue) -> Result<Arc<Mutex<In
     let from = {
         let mut index = index.lock();
         let is_stale = index.read_at.replace(Instant::now()).is_none_or(|at| at.elapsed() > AGE_MAX);
-        let is_obsolete = is_stale || index.generation != queue.generation;
+        let is_obsolete = is_stale || index.created_at != queue.created_at;
         let is_replaced = index.topic_id != topic_id || index.next > high;
         if is_replaced && !is_obsolete && index.len() > 0 {
             losses.report(&topic, LossReason::Deleted, index.len());
         }
         if is_obsolete || is_replaced {
-            *index = Index { topic_id, generation: queue.generation, read_at: index.read_at, ..Index::default() };
+            *index = Index { topic_id, created_at: queue.created_at, read_at: index.read_at, ..Index::default() };
         }
         index.next.max(low)
     };

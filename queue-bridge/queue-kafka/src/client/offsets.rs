@@ -6,6 +6,7 @@ use super::clients::{Clients, KIND};
 use super::topics::{KafkaPartition, POLL_INTERVAL, Watermarks};
 use super::verify::RULES_AGE_MAX;
 use crate::progress::Progress;
+use basics::Timestamp;
 use queue_backend::{BackendError, Capability};
 use queue_broker::Queue;
 use queue_broker::limits::BROKER_DEADLINE;
@@ -26,7 +27,8 @@ const COMMITS_AGE_MAX: Duration = Duration::from_secs(300);
 /// What a group had committed when it was last read.
 pub(super) struct KnownCommits {
     positions: Positions,
-    generation: u32,
+    /// When its queue was created.
+    created_at: Timestamp,
     read_at: Instant,
 }
 
@@ -153,14 +155,14 @@ pub(super) async fn waiting(kafka: &Kafka, queue: &Queue) -> Result<u64, Backend
 /// Reads the commits of a group. That takes a new client, so it is skipped while the group is known to be at its end.
 async fn group_positions(kafka: &Kafka, queue: &Queue, watermarks: &Watermarks) -> Result<Positions, BackendError> {
     if let Some(known) = kafka.known_commits.lock().get(&queue.name)
-        && known.generation == queue.generation
+        && known.created_at == queue.created_at
         && known.is_at_end(watermarks)
     {
         return Ok(known.positions.clone());
     }
     let consumer = kafka.clients.consumer(&kafka.installation().source(queue), kafka.clients.reporter.clone())?;
     let positions = committed(&kafka.clients, &consumer, watermarks.keys().cloned().collect()).await?;
-    let known = KnownCommits { positions: positions.clone(), generation: queue.generation, read_at: Instant::now() };
+    let known = KnownCommits { positions: positions.clone(), created_at: queue.created_at, read_at: Instant::now() };
     let mut all = kafka.known_commits.lock();
     all.retain(|_, other| other.read_at.elapsed() < COMMITS_AGE_MAX);
     all.insert(queue.name.clone(), known);

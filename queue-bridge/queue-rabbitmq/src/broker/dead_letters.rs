@@ -14,6 +14,7 @@ use crate::properties::read_sequence;
 use crate::topology::{delete_queue, look_up, message_count, open_channel};
 use crate::unreadable;
 use async_trait::async_trait;
+use basics::Timestamp;
 use lapin::message::Delivery;
 use lapin::options::{BasicAckOptions, BasicGetOptions};
 use lapin::{BasicProperties, Connection};
@@ -39,7 +40,7 @@ const LATE: RabbitError = RabbitError::Late { what: "send the dead letters" };
 #[derive(Debug, Default)]
 pub(super) struct Index {
     /// Tells a subscription from an earlier one of the same name.
-    generation: u32,
+    created_at: Timestamp,
     offsets: BTreeSet<u64>,
     /// The offset and the hash of the last record. If that has changed, the stream was deleted and declared again.
     last: Option<(u64, u64)>,
@@ -83,11 +84,11 @@ pub(super) struct DeadLetters {
 }
 
 impl DeadLetters {
-    pub(super) fn new(broker: &RabbitMq, name: String, generation: u32) -> DeadLetters {
+    pub(super) fn new(broker: &RabbitMq, name: String, created_at: Timestamp) -> DeadLetters {
         let mut indexes = broker.dead_indexes.lock();
         let index = indexes.entry(name.clone()).or_default();
-        if index.lock().generation != generation {
-            *index = Arc::new(Mutex::new(Index { generation, ..Index::default() }));
+        if index.lock().created_at != created_at {
+            *index = Arc::new(Mutex::new(Index { created_at, ..Index::default() }));
         }
         DeadLetters {
             name,
@@ -100,7 +101,7 @@ impl DeadLetters {
 
     /// Those of a subscription, including any that an earlier version has left in a queue.
     pub(super) async fn for_queue(broker: &RabbitMq, queue: &Queue) -> Result<DeadLetters, BackendError> {
-        let letters = DeadLetters::new(broker, broker.layout.dead_letters(&queue.name), queue.generation);
+        let letters = DeadLetters::new(broker, broker.layout.dead_letters(&queue.name), queue.created_at);
         if letters.index.lock().last.is_none() {
             letters.migrate(broker, queue).await?;
         }

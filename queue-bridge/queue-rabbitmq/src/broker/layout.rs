@@ -70,8 +70,8 @@ pub(super) struct Layout {
     pub(super) evicted: String,
     /// The messages that each queue had when it was last counted. They are lost if the queue disappears.
     known_counts: Mutex<HashMap<String, u64>>,
-    /// By the name of that exchange and the generation of its subscription.
-    watches: Mutex<HashMap<(String, u32), Watch>>,
+    /// By the name of that exchange and the time at which its subscription was created.
+    watches: Mutex<HashMap<(String, i64), Watch>>,
     pub(super) audits: Mutex<Audits>,
 }
 
@@ -308,7 +308,7 @@ impl Layout {
     pub(super) async fn watch_topic(&self, connection: &Connection, queue: &Queue) -> Result<(), RabbitError> {
         let Some(topic) = &queue.topic else { return Ok(()) };
         let name = self.watcher(queue);
-        let key = (name.clone(), queue.generation);
+        let key = (name.clone(), queue.created_at.0);
         let previous = self.watches.lock().get(&key).copied();
         if previous == Some(Watch::Refused) || (previous.is_some() && has_exchange(connection, &name).await?) {
             return Ok(());
@@ -342,7 +342,7 @@ impl Layout {
     /// Ends [`Layout::watch_topic`] for a subscription that is deleted.
     pub(super) async fn unwatch_topic(&self, connection: &Connection, queue: &Queue) -> Result<(), RabbitError> {
         let name = self.watcher(queue);
-        self.watches.lock().remove(&(name.clone(), queue.generation));
+        self.watches.lock().remove(&(name.clone(), queue.created_at.0));
         delete_exchange(connection, &self.watch_marker(queue)).await?;
         delete_exchange(connection, &name).await
     }

@@ -552,6 +552,10 @@ fn unrouted_messages_outlast_a_forgotten_topic_and_binding_keys(client: &Client)
 }
 
 fn a_queue_that_would_lose_messages_is_not_taken_over(client: &Client) {
+    let direct = Client::new(&client.addresses, "by-exact-key");
+    neighbour(client, "create", &json!([direct.topic, "direct"]));
+    let response = direct.request("PUT", "/subscriptions/billing", &[], br#"{"binding_keys": ["order.*"]}"#);
+    assert!(response.status == 400 && response.text().contains("no wildcards"), "{}", response.text());
     let stream = json!({ "x-queue-type": "stream", "x-max-length-bytes": 1_000_000 });
     for (queue, declaration, reason) in [
         ("fleeting", json!({ "durable": false }), "is not durable"),

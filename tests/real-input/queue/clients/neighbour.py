@@ -28,8 +28,8 @@ class RabbitMq:
         self.channel = pika.BlockingConnection(self.nodes).channel()
         self.channel.confirm_delivery()
 
-    def create(self, topic):
-        self.channel.exchange_declare(topic, "topic", durable=True)
+    def create(self, topic, kind="topic"):
+        self.channel.exchange_declare(topic, kind, durable=True)
 
     def bind(self, topic, queue, key, arguments):
         self.create(topic)
