@@ -26,7 +26,7 @@ use futures_util::future::try_join_all;
 use layout::{Absence, Declarer, Layout, Obstacle};
 use link::Link;
 use parking_lot::Mutex;
-use publisher::{Publisher, routing_key};
+use publisher::Publisher;
 use queue_backend::{BackendError, BackendKind, Capability};
 use queue_broker::{
     Broker, BrokerContext, Check, DeadLetterScan, Destination, Log, LogReader, OutgoingMessage, Queue, QueueCounts,
@@ -263,32 +263,22 @@ impl Broker for RabbitMq {
         let name = self.layout.source(queue);
         let mut counts = QueueCounts::default();
         if let Some(topic) = &queue.topic {
-            counts.dead = DeadLetters::for_queue(self, queue).await?.count(self).await?;
+            let dead_letters = DeadLetters::for_queue(self, queue).await?;
+            counts.dead = dead_letters.count(self).await?;
+            let dead_records = dead_letters.record_count();
             counts.waiting = if queue.takes_backlog { self.topic_size(topic).await? } else { 0 };
             let returned =
                 self.admin.run(async |connection| self.layout.count_returned(connection, queue).await).await?;
             counts.waiting += returned;
             counts.needs_consumer = returned > 0;
-            self.admin.run(async |connection| self.layout.audit(connection, queue).await).await?;
+            self.admin.run(async |connection| self.layout.audit(connection, queue, dead_records).await).await?;
         }
         counts.waiting += self.admin.run(async |connection| self.layout.count(connection, &name).await).await?;
         Ok(counts)
     }
 
     async fn publish(&self, to: &Destination, messages: &[OutgoingMessage<'_>]) -> Vec<Result<(), BackendError>> {
-        let Destination::Topic(topic) = to else { return self.publish_routed(to, messages).await };
-        let periods = self.layout.audits.lock().periods(topic);
-        let outcomes = self.publish_routed(to, messages).await;
-        if !periods.is_empty() {
-            // The broker may drop a message that has an expiry of its own.
-            let lasting = messages
-                .iter()
-                .zip(&outcomes)
-                .filter(|(outgoing, outcome)| outcome.is_ok() && outgoing.envelope.expires_at.is_none());
-            let routing_keys = Vec::from_iter(lasting.map(|(outgoing, _)| routing_key(outgoing.message, topic)));
-            self.layout.audits.lock().note_confirmed(&periods, &routing_keys);
-        }
-        outcomes
+        self.publish_routed(to, messages).await
     }
 
     async fn consume(&self, session: &Session) -> Result<(), BackendError> {

@@ -143,6 +143,7 @@ fn check(cluster: Cluster) {
             let confirmed = load.confirmed.lock().len();
             let processed = ours.processed.lock().len();
             println!("{:4} s: {confirmed} confirmed, {processed} processed; {fault:?}", begun.elapsed().as_secs());
+            fleet.check_no_loss_reported(&second);
             fleet.inject(fault, load, &subscribers);
             // Every second fault meets a fleet that has recovered, and so has messages in flight.
             if fleet.random.bool() {
@@ -164,6 +165,7 @@ fn check(cluster: Cluster) {
             if view["depth"] == 0 { Ok(()) } else { Err(view) }
         });
         check_order(&ours.processed.lock(), &dead);
+        fleet.check_no_loss_reported(&second);
         let confirmed = load.confirmed.lock().len();
         let processed = ours.processed.lock().len();
         println!("{confirmed} confirmed, {processed} processed, {} dead letters", dead.len());
@@ -277,6 +279,14 @@ impl Fleet {
                     });
                 }
             }
+        }
+    }
+
+    /// No fault removes a message from a queue, so each report of that is a false alarm.
+    fn check_no_loss_reported(&self, second: &Replica) {
+        let series = r#"outrigger_queue_lost_messages_total{source="orders.billing",reason="retention"}"#;
+        for replica in self.slots.iter().filter_map(|(_, replica)| replica.as_ref()).chain([second]) {
+            assert_eq!(replica.metric(series).unwrap_or(0.0), 0.0);
         }
     }
 

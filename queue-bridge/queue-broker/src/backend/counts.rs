@@ -11,7 +11,7 @@ use crate::window::Republish;
 use basics::{Timestamp, ignore_error};
 use futures_util::future::{join_all, try_join_all};
 use queue_backend::{BackendError, BackendKind};
-use queue_engine::{SubscriptionCounts, SubscriptionView, TopicCounts, TopicSettings, TopicView};
+use queue_engine::{QueueError, SubscriptionCounts, SubscriptionView, TopicCounts, TopicSettings, TopicView};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
@@ -198,7 +198,11 @@ impl BrokerBackend {
         // The definitions of earlier versions do not say who declared their queues.
         let is_examined = self.counts.lock().queues.get(name).is_some_and(|stats| stats.is_examined);
         if self.broker.kind() == BackendKind::RabbitMq && !current.queue.is_managed && !is_examined {
-            self.broker.plan_queue(&mut current.queue).await?;
+            match self.broker.plan_queue(&mut current.queue).await {
+                // What a new subscription would be refused for must not keep an existing one unbound.
+                Err(BackendError::Queue(QueueError::Invalid(_))) => {}
+                planned => planned?,
+            }
             if current.queue.is_managed {
                 self.write(&subscription_key(name), current.to_change()).await?;
             }

@@ -1,7 +1,7 @@
-//! Counts the messages that RabbitMQ drops from a queue of another program. Decides only.
+//! Counts the messages that disappear from a subscription's queue, or never reach it. Decides only.
 //!
-//! Such a queue may have a TTL or a length limit but no dead letter exchange, and AMQP reports neither. So its owner keeps a
-//! balance: what waited at one sample, and what was confirmed after it, must still wait, have been fetched, or be a dead letter.
+//! AMQP reports no purge, no removed binding, and no drop from a queue without a dead letter exchange. So the queue's owner keeps a
+//! balance: what waited at a sample, and what was confirmed since, must still wait, have been fetched, or be a dead letter.
 //!
 //! Always true: the count is a lower bound. Messages of other publishers and replicas count only once a sample has seen them, and
 //! nothing is counted while the queue has another consumer.
@@ -9,20 +9,24 @@
 //! Start at [`Audits::end_sample`].
 
 use queue_broker::Queue;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::time::{Duration, Instant};
 
-/// The shortest time between two samples. It exceeds the five seconds by which the broker's count of a stream can lag.
+/// The shortest time between two samples.
 const SAMPLE_INTERVAL_MIN: Duration = Duration::from_secs(8);
 /// After a longer gap, another replica may have consumed the queue.
 const SAMPLE_INTERVAL_MAX: Duration = Duration::from_secs(25);
+/// A shortfall must last this long. A silent connection, which may hold deliveries, is given up after 20 seconds.
+const SHORTFALL_AGE_MIN: Duration = Duration::from_secs(25);
+/// Routing keys that are remembered for one queue. Messages with further keys count only once a sample has seen them.
+const ROUTED_KEYS_MAX: usize = 256;
 
 /// What the broker says about a queue.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Reading {
     pub(super) waiting: u64,
     pub(super) consumer_count: u32,
-    /// The records in its stream of dead letters, read before `waiting`.
+    /// The records that its stream of dead letters has ever had, read before `waiting`.
     pub(super) dead_records: u64,
 }
 
@@ -30,24 +34,49 @@ pub(super) struct Reading {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Period(u64);
 
-/// The messages that have left a queue in ways that are no loss, as running totals.
-#[derive(Debug, Clone, Copy, Default)]
-struct Outflow {
+#[derive(Debug, Clone, Copy)]
+struct Sample {
+    at: Instant,
+    /// The messages that wait, were fetched or are dead letters, less the confirmed ones. It falls only when messages are lost, or
+    /// while they are on their way to the consumer or to the dead letters.
+    level: i128,
     fetched: u64,
     dead_records: u64,
 }
 
-#[derive(Debug, Clone, Copy)]
-struct Sample {
-    waiting: u64,
-    outflow: Outflow,
+/// The samples of a time in which only this replica has taken messages from a queue.
+#[derive(Debug, Default)]
+struct Balance {
+    /// The highest level, less the losses that were reported since.
+    peak: Option<i128>,
+    /// The newest ones, back to the first that is [`SHORTFALL_AGE_MIN`] old.
+    recent: VecDeque<Sample>,
 }
 
-/// The balance between two samples. It is closed at the next, since messages may have been on their way to a consumer.
-#[derive(Debug, Clone, Copy)]
-struct Balance {
-    opening: Sample,
-    confirmed: u64,
+impl Balance {
+    /// Adds a sample, and returns the messages that are newly known to be lost. Up to `prefetch` may be on their way to the consumer.
+    fn add(&mut self, sample: Sample, prefetch: u16) -> u64 {
+        // The stream was deleted and declared again.
+        if self.recent.back().is_some_and(|last| sample.dead_records < last.dead_records) {
+            *self = Balance::default();
+        }
+        let peak = self.peak.get_or_insert(sample.level);
+        *peak = sample.level.max(*peak);
+        self.recent.push_back(sample);
+        while self.recent.get(1).is_some_and(|second| second.at + SHORTFALL_AGE_MIN <= sample.at) {
+            self.recent.pop_front();
+        }
+        let oldest = self.recent[0];
+        // While dead letters arrive, the broker may hold any number of further ones, which are in no count.
+        if sample.at < oldest.at + SHORTFALL_AGE_MIN || sample.dead_records > oldest.dead_records {
+            return 0;
+        }
+        let highest = self.recent.iter().map(|recent| recent.level).fold(sample.level, i128::max);
+        let in_transit = if sample.fetched > oldest.fetched { i128::from(prefetch) } else { 0 };
+        let lost_count = u64::try_from(*peak - highest - in_transit).unwrap_or(0);
+        *peak -= i128::from(lost_count);
+        lost_count
+    }
 }
 
 #[derive(Debug)]
@@ -58,12 +87,26 @@ struct Audit {
     is_sampling: bool,
     /// Whether this replica has a consumer on the queue.
     is_consumed: bool,
+    /// That of its latest consumer.
+    prefetch: u16,
     fetched: u64,
     fetched_before_sample: u64,
-    /// Messages whose publish began and was confirmed since the last sample.
+    /// Messages whose publish began and was confirmed between the same two samples.
     confirmed: u64,
-    last: Option<Sample>,
-    open: Option<Balance>,
+    /// Keys with which messages have arrived from the topic. They stand in for bindings, which AMQP cannot list.
+    routed_keys: HashSet<String>,
+    balance: Balance,
+}
+
+impl Audit {
+    /// Whether a message with this routing key is known to belong in the queue.
+    fn expects(&self, key: &str) -> bool {
+        let patterns = &self.queue.binding_keys;
+        if patterns.is_empty() {
+            return self.queue.is_managed || self.routed_keys.contains(key);
+        }
+        patterns.iter().any(|pattern| is_routed(pattern, key))
+    }
 }
 
 /// The audits of the subscriptions that this replica has counted, by their names.
@@ -81,18 +124,19 @@ impl Audits {
 
     /// Begins a sample, if one is due. The caller then reads the queue, and calls [`Audits::end_sample`].
     pub(super) fn begin_sample(&mut self, queue: &Queue, now: Instant) -> Option<Period> {
-        if queue.is_managed || queue.topic.is_none() {
-            return None;
-        }
+        queue.topic.as_ref()?;
         self.audits.retain(|_, audit| audit.is_consumed || now < audit.sampled_at + SAMPLE_INTERVAL_MAX);
         let period = self.next_period();
         let audit = self.audit(queue, now);
-        if audit.last.is_some() && audit.queue == *queue && now < audit.sampled_at + SAMPLE_INTERVAL_MIN {
+        if audit.balance.peak.is_some() && audit.queue == *queue && now < audit.sampled_at + SAMPLE_INTERVAL_MIN {
             return None;
+        }
+        if audit.queue != *queue {
+            audit.routed_keys.clear();
         }
         if audit.is_sampling || audit.queue != *queue || now > audit.sampled_at + SAMPLE_INTERVAL_MAX {
             audit.queue = queue.clone();
-            audit.last = None;
+            audit.balance = Balance::default();
         }
         audit.period = period;
         audit.sampled_at = now;
@@ -109,36 +153,36 @@ impl Audits {
             sampled_at: now,
             is_sampling: false,
             is_consumed: false,
+            prefetch: 0,
             fetched: 0,
             fetched_before_sample: 0,
             confirmed: 0,
-            last: None,
-            open: None,
+            routed_keys: HashSet::new(),
+            balance: Balance::default(),
         })
     }
 
-    /// Records a sample, and returns how many messages were lost between the two before it.
+    /// Records a sample, and returns how many messages are newly known to be lost.
     pub(super) fn end_sample(&mut self, queue: &str, period: Period, reading: Reading) -> u64 {
         let next_period = self.next_period();
         let Some(audit) = self.audits.get_mut(queue).filter(|audit| audit.period == period) else { return 0 };
         audit.period = next_period;
         audit.is_sampling = false;
-        let confirmed = std::mem::take(&mut audit.confirmed);
-        let open = audit.open.take();
-        let last = audit.last.take();
-        if reading.consumer_count > u32::from(audit.is_consumed) {
+        // A quorum queue without a leader reports no consumers and no messages.
+        let is_only_consumer = reading.consumer_count == u32::from(audit.is_consumed);
+        // The owner always consumes a queue of ours. Without that consumer, another replica may be taking its turn.
+        if !is_only_consumer || (audit.queue.is_managed && !audit.is_consumed) {
+            audit.balance = Balance::default();
             return 0;
         }
-        let outflow = Outflow { fetched: audit.fetched_before_sample, dead_records: reading.dead_records };
-        audit.last = Some(Sample { waiting: reading.waiting, outflow });
-        let Some(last) = last else { return 0 };
-        audit.open = Some(Balance { opening: last, confirmed });
-        let Some(Balance { opening, confirmed }) = open else { return 0 };
-        let fetched = audit.fetched - opening.outflow.fetched;
-        let dead_records = reading.dead_records.saturating_sub(opening.outflow.dead_records);
-        // Deliveries that a broken connection took out of the last count are back in this one.
-        let waiting = last.waiting.max(reading.waiting);
-        (opening.waiting + confirmed).saturating_sub(waiting + fetched + dead_records)
+        let accounted = reading.waiting + audit.fetched_before_sample + reading.dead_records;
+        let sample = Sample {
+            at: audit.sampled_at,
+            level: i128::from(accounted) - i128::from(audit.confirmed),
+            fetched: audit.fetched_before_sample,
+            dead_records: reading.dead_records,
+        };
+        audit.balance.add(sample, audit.prefetch)
     }
 
     /// Starts again from the next sample, after the queue was emptied on purpose or its loss was reported.
@@ -146,20 +190,34 @@ impl Audits {
         let period = self.next_period();
         if let Some(audit) = self.audits.get_mut(queue) {
             audit.period = period;
-            audit.last = None;
+            audit.balance = Balance::default();
         }
     }
 
     /// Notes that this replica begins to consume a queue.
-    pub(super) fn begin_consuming(&mut self, queue: &Queue, now: Instant) {
-        if !queue.is_managed && queue.topic.is_some() {
-            self.audit(queue, now).is_consumed = true;
+    pub(super) fn begin_consuming(&mut self, queue: &Queue, prefetch: u16, now: Instant) {
+        if queue.topic.is_some() {
+            let audit = self.audit(queue, now);
+            audit.is_consumed = true;
+            audit.prefetch = prefetch;
         }
     }
 
     pub(super) fn end_consuming(&mut self, queue: &str) {
-        if let Some(audit) = self.audits.get_mut(queue) {
-            audit.is_consumed = false;
+        let Some(audit) = self.audits.get_mut(queue) else { return };
+        audit.is_consumed = false;
+        if audit.queue.is_managed {
+            self.reset(queue);
+        }
+    }
+
+    /// Notes the routing keys of messages that the topic's exchange has routed to a queue by their keys alone.
+    pub(super) fn note_routed<'k>(&mut self, queue: &str, keys: impl Iterator<Item = &'k str>) {
+        let Some(audit) = self.audits.get_mut(queue) else { return };
+        for key in keys {
+            if audit.routed_keys.len() < ROUTED_KEYS_MAX && !audit.routed_keys.contains(key) {
+                audit.routed_keys.insert(key.to_owned());
+            }
         }
     }
 
@@ -180,9 +238,8 @@ impl Audits {
     pub(super) fn note_confirmed(&mut self, periods: &[(String, Period)], routing_keys: &[&str]) {
         for (queue, period) in periods {
             let Some(audit) = self.audits.get_mut(queue).filter(|audit| audit.period == *period) else { continue };
-            let patterns = &audit.queue.binding_keys;
-            let routed = routing_keys.iter().filter(|key| patterns.iter().any(|pattern| is_routed(pattern, key)));
-            audit.confirmed += routed.count() as u64;
+            let expected_count = routing_keys.iter().filter(|key| audit.expects(key)).count();
+            audit.confirmed += expected_count as u64;
         }
     }
 }

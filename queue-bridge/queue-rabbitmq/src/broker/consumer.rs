@@ -10,7 +10,7 @@
 use super::RabbitMq;
 use super::copies::{COPY_OF, Copies};
 use super::deliveries::{header, received, received_by_subscription, return_count};
-use super::layout::{Absence, Declarer};
+use super::layout::{Absence, Declarer, routes_by_key};
 use super::link::guarded;
 use crate::connection::{close, lost, queued, within};
 use crate::error::RabbitError;
@@ -65,6 +65,8 @@ struct Feed<'s> {
     /// Whether returned messages are moved to a queue of ours.
     makes_copies: bool,
     copies: Copies,
+    /// Whether only the routing keys of deliveries tell how the queue is bound.
+    learns_bindings: bool,
     prefetch: u16,
     /// Added to delivery tags, so that those of a session's later connections are new.
     tag_base: u64,
@@ -115,6 +117,7 @@ pub(super) async fn run(broker: &RabbitMq, session: &Session) -> Result<(), Back
             broker,
             makes_copies: false,
             copies: Copies::new(service::clock::random_u64()),
+            learns_bindings: false,
             renewal_count: RENEWAL_COUNT,
             prefetch,
             tag_base,
@@ -236,6 +239,12 @@ impl Feed<'_> {
                 "this queue was declared elsewhere, so a policy may drop its messages; see `outrigger doctor`"
             );
         }
+        if let Some(topic) = &queue.topic
+            && !queue.is_managed
+            && queue.binding_keys.is_empty()
+        {
+            self.learns_bindings = routes_by_key(connection, topic).await?;
+        }
         let mut queues = VecDeque::from_iter(layout.backlog(queue));
         // It can outlast the queue that it was made for, if that is deleted and then declared by us.
         let returned = layout.returned(queue);
@@ -256,7 +265,7 @@ impl Feed<'_> {
         self.consumers.push(within("start the consumer", consume).await?);
         let layout = &self.broker.layout;
         if queue == layout.source(self.session.queue()) {
-            layout.audits.lock().begin_consuming(self.session.queue(), Instant::now().into_std());
+            layout.audits.lock().begin_consuming(self.session.queue(), prefetch, Instant::now().into_std());
         }
         Ok(())
     }
@@ -267,10 +276,21 @@ impl Feed<'_> {
         connection: &Connection,
         channel: &Channel,
     ) -> Result<(), RabbitError> {
-        self.broker.layout.audits.lock().note_fetched(&self.session.queue().name, batch.len() as u64);
+        self.audit(&batch);
         let planned = self.deliver(batch);
         self.publish_copies(&planned).await;
         self.acknowledge(connection, channel, if planned.is_empty() { Flush::UpToGap } else { Flush::All }).await
+    }
+
+    /// Tells the queue's audit about deliveries.
+    fn audit(&self, batch: &[Delivery]) {
+        let queue = self.session.queue();
+        let mut audits = self.broker.layout.audits.lock();
+        audits.note_fetched(&queue.name, batch.len() as u64);
+        if self.learns_bindings {
+            let routed = batch.iter().filter(|delivery| is_routed_by_key(delivery, queue.topic.as_deref()));
+            audits.note_routed(&queue.name, routed.map(|delivery| delivery.routing_key.as_str()));
+        }
     }
 
     /// Hands deliveries to the session, and returns those that need a copy.
@@ -470,6 +490,11 @@ impl Feed<'_> {
         };
         guarded(connection, sent).await
     }
+}
+
+/// Whether a delivery came from the topic, without further routing keys in `CC`. The broker removes `BCC`.
+fn is_routed_by_key(delivery: &Delivery, topic: Option<&str>) -> bool {
+    topic == Some(delivery.exchange.as_str()) && header(delivery, "CC").is_none()
 }
 
 /// The next message with any others that are ready. Cancel safe.

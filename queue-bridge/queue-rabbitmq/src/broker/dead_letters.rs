@@ -121,6 +121,11 @@ impl DeadLetters {
         Ok(self.index.lock().offsets.len() as u64)
     }
 
+    /// The records of any kind that the stream had ever had when it was last read.
+    pub(super) fn record_count(&self) -> u64 {
+        self.index.lock().last.map_or(0, |(offset, _)| offset + 1)
+    }
+
     pub(super) async fn scan(self, broker: &RabbitMq) -> Result<Box<dyn DeadLetterScan>, BackendError> {
         let connection = self.refresh(broker).await?;
         Ok(Box::new(Scan { letters: self, reader: None, next: 0, connection }))

@@ -130,10 +130,15 @@ impl Layout {
         Ok(count)
     }
 
-    /// Samples a queue of another program if that is due, and reports the messages that the broker has dropped from it.
-    pub(super) async fn audit(&self, connection: &Connection, queue: &Queue) -> Result<(), RabbitError> {
+    /// Samples a subscription's queue if that is due, and reports the messages that are missing from it.
+    /// `dead_records` is that of [`Reading`].
+    pub(super) async fn audit(
+        &self,
+        connection: &Connection,
+        queue: &Queue,
+        dead_records: u64,
+    ) -> Result<(), RabbitError> {
         let Some(period) = self.audits.lock().begin_sample(queue, Instant::now()) else { return Ok(()) };
-        let dead_records = message_count(connection, &self.dead_letters(&queue.name)).await?.unwrap_or(0);
         let Some(found) = look_up(connection, &self.source(queue)).await? else { return Ok(()) };
         let reading =
             Reading { waiting: found.message_count().into(), consumer_count: found.consumer_count(), dead_records };
@@ -518,15 +523,30 @@ pub(super) async fn ensure_exchange(connection: &Connection, topic: &str) -> Res
     declare_exchange(connection, topic, ExchangeKind::Topic).await
 }
 
-/// Tells whether an exchange exists, and is a direct one. AMQP reveals the type only by refusing another.
+/// Tells whether an exchange exists, and is a direct one.
 pub(super) async fn is_direct(connection: &Connection, name: &str) -> Result<bool, RabbitError> {
+    Ok(exchange_type(connection, name).await?.as_deref() == Some("direct"))
+}
+
+/// Tells whether an exchange is known to route messages by their keys alone.
+pub(super) async fn routes_by_key(connection: &Connection, name: &str) -> Result<bool, RabbitError> {
+    Ok(matches!(exchange_type(connection, name).await?.as_deref(), Some("topic" | "direct" | "fanout")))
+}
+
+/// The type of an exchange, which AMQP reveals only by refusing another. `None` if it is missing, or if the user may not declare it.
+async fn exchange_type(connection: &Connection, name: &str) -> Result<Option<String>, RabbitError> {
     if !has_exchange(connection, name).await? {
-        return Ok(false);
+        return Ok(None);
     }
-    match declare_exchange(connection, name, ExchangeKind::Topic).await {
-        Err(error) if matches!(error.reply_code(), Some(PRECONDITION_FAILED | ACCESS_REFUSED)) => {
-            Ok(error.to_string().contains("current is 'direct'"))
-        }
-        declared => declared.map(|()| false),
+    let refusal = match declare_exchange(connection, name, ExchangeKind::Topic).await {
+        Err(error) if error.reply_code() == Some(PRECONDITION_FAILED) => error.to_string(),
+        Err(error) if error.reply_code() == Some(ACCESS_REFUSED) => return Ok(None),
+        declared => return declared.map(|()| Some("topic".to_owned())),
+    };
+    // The broker compares the type first.
+    if !refusal.contains("inequivalent arg 'type'") {
+        return Ok(Some("topic".to_owned()));
     }
+    let Some((_, current)) = refusal.rsplit_once("current is '") else { return Ok(None) };
+    Ok(current.split('\'').find(|part| !part.is_empty()).map(str::to_owned))
 }

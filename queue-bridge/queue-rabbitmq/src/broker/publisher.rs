@@ -202,7 +202,7 @@ impl RabbitMq {
     ) -> Vec<Result<(), BackendError>> {
         let fates = match to {
             Destination::Topic(topic) => {
-                let mut fates = self.send_to(Target::Exchange(topic), &messages).await;
+                let mut fates = self.send_to_topic(topic, &messages).await;
                 self.park_unrouted(topic, &messages, &mut fates).await;
                 fates
             }
@@ -228,6 +228,24 @@ impl RabbitMq {
                 Fate::Failed(error) => Err(error),
             })
             .collect()
+    }
+
+    /// Sends messages to a topic's exchange, and tells the audits of its queues what to expect.
+    async fn send_to_topic(&self, topic: &str, messages: &[&OutgoingMessage<'_>]) -> Vec<Fate> {
+        let periods = self.layout.audits.lock().periods(topic);
+        let fates = self.send_to(Target::Exchange(topic), messages).await;
+        if periods.is_empty() {
+            return fates;
+        }
+        let mut routing_keys = Vec::new();
+        for (outgoing, fate) in messages.iter().zip(&fates) {
+            // The broker may drop a message that has an expiry of its own.
+            if matches!(fate, Fate::Stored) && outgoing.envelope.expires_at.is_none() {
+                routing_keys.push(routing_key(outgoing.message, topic));
+            }
+        }
+        self.layout.audits.lock().note_confirmed(&periods, &routing_keys);
+        fates
     }
 
     /// Sends the messages that no queue has received to the topic's queue of unrouted messages.
@@ -304,7 +322,7 @@ enum Target<'t> {
 }
 
 /// The key with which a message is published to a topic.
-pub(super) fn routing_key<'m>(message: &'m queue_engine::NewMessage, topic: &'m str) -> &'m str {
+fn routing_key<'m>(message: &'m queue_engine::NewMessage, topic: &'m str) -> &'m str {
     let header = message.headers.iter().rfind(|(name, _)| name == ROUTING_KEY);
     header.and_then(|(_, key)| key.text()).unwrap_or(topic)
 }

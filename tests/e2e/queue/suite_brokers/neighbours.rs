@@ -52,6 +52,8 @@ fn policies_and_neighbours_on_rabbitmq_lose_nothing_unnoticed() {
     let own: &[Case] = cases![
         a_truncated_catalogue_is_written_again,
         what_a_foreign_queue_drops_is_counted,
+        a_purge_by_an_operator_is_counted,
+        a_foreign_queue_that_stays_unbound_keeps_reporting,
         returned_messages_do_not_expire_with_their_queue,
         a_new_owner_reports_a_recreated_exchange,
         a_lease_outlasts_a_consumer_timeout,
@@ -322,15 +324,60 @@ fn what_a_foreign_queue_drops_is_counted(client: &Client) {
     });
     // The queues without losses come last, when their samples are at least as far.
     for (name, _, dropped_count) in queues.iter().rev() {
-        let source = format!("{}.{name}", client.topic);
-        let series = format!(r#"outrigger_queue_lost_messages_total{{source="{source}",reason="retention"}}"#);
         // The count leaves out the few messages that are published during a sample.
         let dropped = *dropped_count as f64;
         eventually(&format!("{name} has lost at most {dropped} messages, and most are counted"), || {
-            let counted = replica.metric(&series).unwrap_or(0.0);
+            let counted = missing_count(&replica, client, name);
             if (dropped / 2.0..=dropped).contains(&counted) { Ok(()) } else { Err(counted) }
         });
     }
+}
+
+/// The messages that a replica has found missing from a subscription's queue.
+fn missing_count(replica: &Replica, client: &Client, subscription: &str) -> f64 {
+    let source = format!("{}.{subscription}", client.topic);
+    let series = format!(r#"outrigger_queue_lost_messages_total{{source="{source}",reason="retention"}}"#);
+    replica.metric(&series).unwrap_or(0.0)
+}
+
+fn a_purge_by_an_operator_is_counted(client: &Client) {
+    let (replica, _) = start_ready(client, json!({ "installation": "purging", "prefetch": 2 }));
+    let owner = Client::new(&[replica.address()], &client.topic);
+    for name in ["by-hand", "by-api", "untouched"] {
+        owner.call("PUT", &format!("/subscriptions/{name}"), &json!({ "queue": name }));
+    }
+    let mut published_count = 0;
+    eventually("the purged messages are counted", || {
+        owner.publish_batch((0..some(10)).map(|number| json!({ "data": number })));
+        published_count += some(10);
+        neighbour(client, "purge", &json!(["by-hand"]));
+        assert!(owner.request("POST", "/subscriptions/by-api/purge", &[], &[]).status < 300);
+        sleep(Duration::from_secs(2));
+        missing_count(&replica, client, "by-hand") > 0.0
+    });
+    assert!(missing_count(&replica, client, "by-hand") <= published_count as f64);
+    assert_eq!(missing_count(&replica, client, "by-api"), 0.0);
+    assert_eq!(missing_count(&replica, client, "untouched"), 0.0);
+}
+
+fn a_foreign_queue_that_stays_unbound_keeps_reporting(client: &Client) {
+    neighbour(client, "bind", &json!([client.topic, "unnamed-keys", "order.*", {}]));
+    let (replica, _) = start_ready(client, json!({ "installation": "unbound" }));
+    let owner = Client::new(&[replica.address()], &client.topic);
+    owner.subscribe(&json!({ "queue": "unnamed-keys" }));
+    let message = |key: &str| json!({ "data": 0, "headers": { "amqp-routing-key": key } });
+    owner.publish_batch([message("order.paid")].into_iter());
+    owner.settle(&owner.take_one(), &json!({ "action": "ack" }));
+    neighbour(client, "recreate", &json!([client.topic]));
+    let mut missed_count = 0.0;
+    eventually("the messages that it misses are counted", || {
+        // The queue was never bound for most of these.
+        owner.publish_batch(["order.paid", "cart.left", "cart.left", "cart.left"].map(message).into_iter());
+        missed_count += 1.0;
+        sleep(Duration::from_secs(1));
+        missing_count(&replica, client, "billing") > 1.0
+    });
+    assert!(missing_count(&replica, client, "billing") <= missed_count);
 }
 
 fn returned_messages_do_not_expire_with_their_queue(client: &Client) {

@@ -66,6 +66,9 @@ class RabbitMq:
     def delete_queue(self, queue):
         self.channel.queue_delete(queue)
 
+    def purge(self, queue):
+        self.channel.queue_purge(queue)
+
     def publish_expired(self, topic):
         """Publishes a message with a binary correlation id, which the broker dead-letters unless it is consumed at once."""
         self.channel.basic_publish(topic, topic, b"7", pika.BasicProperties(correlation_id=b"\xff", expiration="0"))
