@@ -4,7 +4,7 @@
 
 use crate::LabelSet;
 use crate::filter::{AttributeScope, Field, Filter};
-use crate::series::{FoundSeries, QueryWatch, Samples, SeriesError, SeriesSelection, SeriesSource};
+use crate::series::{FoundSeries, QueryWatch, Samples, SeriesError, SeriesSelection, SeriesSource, StepWindows};
 use crate::stream::Stream;
 
 /// The resource attributes that name an environment: OpenTelemetry's current one, and its former one.
@@ -100,5 +100,16 @@ impl SeriesSource for SeriesOfEnvironment<'_> {
         each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
     ) -> Result<(), SeriesError> {
         self.source.read(selection, series, watch, each)
+    }
+
+    fn read_steps(
+        &self,
+        selection: &SeriesSelection,
+        windows: StepWindows,
+        series: &[FoundSeries],
+        watch: &dyn QueryWatch,
+        each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
+    ) -> Result<(), SeriesError> {
+        self.source.read_steps(selection, windows, series, watch, each)
     }
 }

@@ -68,7 +68,7 @@ pub use regex_cost::regex_cost;
 pub use regex_error::RegexSyntaxError;
 pub use series::{
     Exemplar, FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QueryWatch, STALE, Sample, SampleValue,
-    Samples, SeriesError, SeriesNumber, SeriesSelection, SeriesSink, SeriesSource, is_stale,
+    Samples, SeriesError, SeriesNumber, SeriesSelection, SeriesSink, SeriesSource, StepWindows, is_stale,
 };
 pub use service::{
     EVENT_OBJECT_KIND_KEY, PROXIED_SERVICE_KEY, ServiceId, ServiceNames, UNNAMED_SERVICE, is_placeholder_service,

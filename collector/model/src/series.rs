@@ -126,6 +126,19 @@ pub struct SeriesSelection {
     pub last_ms: i64,
 }
 
+/// The evenly spaced windows in which the steps of a query look at samples. Each excludes its start and includes its end.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct StepWindows {
+    /// The end of any of them, in milliseconds.
+    pub end_ms: i64,
+    /// How much later each next one ends. It is positive.
+    pub step_ms: i64,
+    /// The length of each. They may overlap.
+    pub length_ms: i64,
+    /// Whether a step looks only at the newest sample of its window.
+    pub needs_only_newest: bool,
+}
+
 /// A series that was found, and where its source has it.
 #[derive(Debug, Clone)]
 pub struct FoundSeries {
@@ -305,6 +318,18 @@ pub trait SeriesSource: Sync {
         watch: &dyn QueryWatch,
         each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
     ) -> Result<(), SeriesError>;
+
+    /// Like [`SeriesSource::read`], but may leave out samples that no window needs.
+    fn read_steps(
+        &self,
+        selection: &SeriesSelection,
+        _windows: StepWindows,
+        series: &[FoundSeries],
+        watch: &dyn QueryWatch,
+        each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
+    ) -> Result<(), SeriesError> {
+        self.read(selection, series, watch, each)
+    }
 }
 
 /// A writer's handle to a series. Opaque except to the store.

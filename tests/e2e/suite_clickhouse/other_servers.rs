@@ -1,7 +1,7 @@
 //! Servers that other people have configured, and change while collectors run.
 
 use super::operation::with_keys;
-use super::{Fleet, build_plan, json};
+use super::{Fleet, QUERY_LOG, build_plan, json};
 use crate::calls::{finds, gauge, send_json, send_logs, value};
 use crate::endings::start_ready;
 use serde_json::{Value, json};
@@ -132,4 +132,29 @@ fn a_shard_that_refuses_writes_leaves_the_rows_of_one_attempt_on_the_others() {
         node.sql(&format!("ALTER TABLE {table} DROP CONSTRAINT is_full")).unwrap();
     }
     finds(&process, "*", 31);
+}
+
+#[test]
+fn a_shard_without_the_earlier_commits_hides_nothing_from_its_collector() {
+    let mut fleet = Fleet::for_three_shards();
+    fleet.clickhouse.nodes[1].restart_with(QUERY_LOG).unwrap();
+    let node = &fleet.clickhouse.nodes[1];
+    let [writer, reader] = ["a", "b"].map(|name| fleet.start(name));
+    send_logs(&writer, &["early"]);
+    finds(&reader, "early", 1);
+    eventually("most reads of commits stay on one server", || {
+        node.sql("SYSTEM FLUSH LOGS").unwrap();
+        let reads =
+            "FROM system.query_log WHERE is_initial_query AND startsWith(query, 'SELECT tenant, signal, collector')";
+        node.sql(&format!("SELECT countIf(query LIKE '%commits_local%') > count() / 2 {reads}")).unwrap() == "1"
+    });
+    // A shard that has just been added looks like this.
+    node.sql("TRUNCATE TABLE outrigger.commits_local").unwrap();
+    for round in 0..5 {
+        send_logs(&writer, &[&format!("round{round}")]);
+        eventually("the new record is found", || {
+            assert_eq!(query(&reader, "early | stats count()")["rows"], json!([[1]]));
+            query(&reader, &format!("round{round} | stats count()"))["rows"] == json!([[1]])
+        });
+    }
 }

@@ -7,13 +7,18 @@ use super::Fleet;
 use super::contract::{KEEP, cluster_client, open_store};
 use basics::{GIB, MemoryBudget, OsDisk, TenantId, TenantName, Timestamp};
 use clickhouse_store::{KnownSeries, Run, SampleInsert};
+use fastrand::Rng;
 use metric_store::{MetricStore, StoredSamples};
-use model::{CollectorId, LabelSet, QueryWatch, Sample, SampleValue, SeriesError, SeriesSource};
+use model::{
+    BucketLayout, CollectorId, LabelSet, NativeHistogram, QueryWatch, ResetHint, STALE, Sample, SampleValue,
+    SeriesError, SeriesSource,
+};
 use promql::notation::{self, Item};
 use promql::{Alone, Engine, Query, Settings, Steps};
 use std::path::Path;
 use std::sync::Arc;
-use tests::environment::rounds;
+use tests::environment::{rounds, series_seed};
+use tokio::runtime::Runtime;
 
 /// The series that are loaded, each with its interval, and the lines `eval ...` that follow.
 #[derive(Clone, Default)]
@@ -97,6 +102,106 @@ fn evaluate(source: &dyn SeriesSource, line: &str) -> String {
     format!("{:?}", result.map(|output| (output.value, output.warnings, output.infos)))
 }
 
+/// The same series in the embedded store and on three shards.
+struct Stores {
+    embedded: MetricStore,
+    reader: MetricStore,
+    _runtime: Runtime,
+    _fleet: Fleet,
+}
+
+impl Stores {
+    /// `fill` is called twice, and must write the same samples.
+    fn start(fill: &dyn Fn(&MetricStore)) -> Stores {
+        let fleet = Fleet::for_three_shards();
+        let runtime = Runtime::new().unwrap();
+        let [embedded, writer, reader] = ["embedded", "writer", "reader"].map(|name| {
+            MetricStore::open(
+                Arc::new(OsDisk),
+                &fleet.dir.path().join(name),
+                Default::default(),
+                &MemoryBudget::new(GIB),
+            )
+            .unwrap()
+        });
+        let client = cluster_client(&fleet.clickhouse);
+        let shards = runtime.block_on(async { open_store(&client) });
+        writer.continue_in(Arc::new(shards.clone()), CollectorId(1), StoredSamples::default());
+        reader.continue_in(Arc::new(shards.clone()), CollectorId(2), StoredSamples::default());
+        fill(&embedded);
+        fill(&writer);
+        let batch = writer.take_batch(Timestamp(0)).unwrap();
+        let mut insert = SampleInsert::new(CollectorId(1), batch.sequence);
+        let mut known = KnownSeries::default();
+        batch.read(0, &mut |tenant, labels, samples| {
+            insert.add(&format!("t{}", tenant.0).parse().unwrap(), KEEP, labels, samples, &mut known);
+            true
+        });
+        runtime.block_on(async {
+            insert.send(&client, Run(1)).await.unwrap();
+            insert.commit(Run(1)).publish(&client).await.unwrap();
+            shards.refresh(&|name: &TenantName| name.as_str()[1..].parse().ok().map(TenantId)).await.unwrap();
+        });
+        Stores { embedded, reader, _runtime: runtime, _fleet: fleet }
+    }
+}
+
+/// Six hours of counters with irregular intervals, resets, gaps and stale markers. Some have histograms, or corrections for late data.
+fn write_irregular(store: &MetricStore, seed: u64) {
+    let mut random = Rng::with_seed(seed);
+    let late_delta = Arc::new(Sample::delta_correction(7.0));
+    let layout = BucketLayout::Custom(Arc::default());
+    let late = Arc::new(NativeHistogram { layout, ..Sample::delta_correction(7.0) });
+    let histogram = Arc::new(NativeHistogram { reset_hint: ResetHint::Unknown, ..NativeHistogram::clone(&late) });
+    store.write(TenantId(0), |sink| {
+        for number in 0..10 {
+            let series = sink.series(&notation::labels(&format!(r#"jobs_total{{n="{number}"}}"#)).unwrap().0).unwrap();
+            let mut time_ms = 0;
+            let mut total = 0.0;
+            while time_ms < 6 * 3_600_000 {
+                time_ms += if random.u8(..100) == 0 { 900_000 } else { 5_000 * random.i64(1..=6) };
+                total = if random.u8(..200) == 0 { 0.0 } else { total + f64::from(random.u8(..9)) };
+                let (start_ms, value) = match (random.u8(..50), number) {
+                    (0, _) => (0, SampleValue::Float(STALE)),
+                    (1, 1 | 2) => (0, SampleValue::Histogram(&histogram)),
+                    (1, 3) => (Sample::CORRECTION_START_MS, SampleValue::Histogram(&late_delta)),
+                    // These are read last, because all series after them are read whole.
+                    (1, 8 | 9) => (Sample::CORRECTION_START_MS, SampleValue::Histogram(&late)),
+                    _ => (0, SampleValue::Float(total)),
+                };
+                assert!(sink.append_sample(series, Sample { time_ms, start_ms, value }));
+            }
+        }
+    });
+}
+
+#[test]
+fn long_steps_give_the_results_of_the_embedded_store() {
+    const QUERIES: [&str; 9] = [
+        "jobs_total",
+        "jobs_total offset 95s",
+        "timestamp(jobs_total)",
+        "rate(jobs_total[2m])",
+        "predict_linear(jobs_total[2m], 60)",
+        "sum(increase(jobs_total[90s] offset -1m))",
+        "count_over_time(jobs_total[45s])",
+        "max_over_time(jobs_total[20m:7m])",
+        "jobs_total - jobs_total offset 10m",
+    ];
+    let seed = series_seed("CLICKHOUSE_SEED", 1);
+    let stores = Stores::start(&|store| write_irregular(store, seed));
+    let mut random = Rng::with_seed(seed);
+    for query in QUERIES.repeat(rounds(3, 40)) {
+        // Most steps end exactly on the time of some samples.
+        let start_ms = 5_000 * random.i64(1..500) + random.choice([0, 0, 1, 4_999]).unwrap();
+        let step_seconds = random.choice([60, 120, 175, 300, 305, 1_800]).unwrap();
+        let line = format!("range from {start_ms}ms to 6h step {step_seconds}s {query}");
+        let [want, got] = [&stores.embedded, &stores.reader].map(|store| evaluate(&store.snapshot(TenantId(0)), &line));
+        assert!(want.contains("labels"), "{line}: {want}");
+        assert!(want == got, "{line}: {got:.300} instead of {want:.300}");
+    }
+}
+
 #[test]
 fn the_scripts_of_prometheus_give_the_results_of_the_embedded_store() {
     let folder = std::env::var_os("OUTRIGGER_PROMQL_SCRIPTS").expect("`cargo xtask test clickhouse` names the scripts");
@@ -104,40 +209,18 @@ fn the_scripts_of_prometheus_give_the_results_of_the_embedded_store() {
     paths.retain(|path| path.extension().is_some_and(|ending| ending == "test"));
     paths.sort();
     let cases = Vec::from_iter(paths.iter().flat_map(|path| parse_cases(&std::fs::read_to_string(path).unwrap())));
-    let fleet = Fleet::for_three_shards();
-    let runtime = tokio::runtime::Runtime::new().unwrap();
-    let [embedded, writer, reader] = ["embedded", "writer", "reader"].map(|name| {
-        MetricStore::open(Arc::new(OsDisk), &fleet.dir.path().join(name), Default::default(), &MemoryBudget::new(GIB))
-            .unwrap()
-    });
-    let client = cluster_client(&fleet.clickhouse);
-    let shards = runtime.block_on(async { open_store(&client) });
-    writer.continue_in(Arc::new(shards.clone()), CollectorId(1), StoredSamples::default());
-    reader.continue_in(Arc::new(shards.clone()), CollectorId(2), StoredSamples::default());
-    for (number, case) in (0..).zip(&cases) {
-        for store in [&embedded, &writer] {
+    let stores = Stores::start(&|store| {
+        for (number, case) in (0..).zip(&cases) {
             write(store, TenantId(number), case);
         }
-    }
-    let batch = writer.take_batch(Timestamp(0)).unwrap();
-    let mut insert = SampleInsert::new(CollectorId(1), batch.sequence);
-    let mut known = KnownSeries::default();
-    batch.read(0, &mut |tenant, labels, samples| {
-        insert.add(&format!("t{}", tenant.0).parse().unwrap(), KEEP, labels, samples, &mut known);
-        true
-    });
-    runtime.block_on(async {
-        insert.send(&client, Run(1)).await.unwrap();
-        insert.commit(Run(1)).publish(&client).await.unwrap();
     });
 
     let mut differences = Vec::new();
     let mut with_series = 0;
     let stride = rounds(8, 1);
     let mut evaluation_count = 0;
-    runtime.block_on(shards.refresh(&|name: &TenantName| name.as_str()[1..].parse().ok().map(TenantId))).unwrap();
     for (tenant, case) in (0..).map(TenantId).zip(&cases) {
-        let [expected, other] = [&embedded, &reader].map(|store| store.snapshot(tenant));
+        let [expected, other] = [&stores.embedded, &stores.reader].map(|store| store.snapshot(tenant));
         for line in &case.evaluations {
             evaluation_count += 1;
             if evaluation_count % stride != 0 {

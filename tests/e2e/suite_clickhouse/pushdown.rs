@@ -144,4 +144,19 @@ fn promql_reads_each_sample_about_once() {
         let read = logged(node, "read_rows", "[.]samples .*visitors") - before;
         assert_eq!(read / (hours * 20 * SERIES), 1, "{read} rows for {hours} hours");
     }
+
+    // An hour has 20 samples of each series, and a step looks at one or two of them.
+    let [all, newest, in_range] =
+        ["sum(last_over_time(visitors[1h]))", "sum(visitors)", "sum(max_over_time(visitors[6m]))"].map(|query| {
+            let before = logged(node, "result_bytes", "[.]samples .*visitors");
+            let range = format!("start={}&end={}&step=3600", first + 3_600, first + 8 * 3_600);
+            let response = json(reader.web, &format!("/api/v1/query_range?{range}&query={}", percent_encoded(query)));
+            let values = response["data"]["result"][0]["values"].as_array().unwrap();
+            assert_eq!(
+                Vec::from_iter(values.iter().map(|point| point[1].clone())),
+                vec![json!((SERIES * (SERIES - 1) / 2).to_string()); 8]
+            );
+            logged(node, "result_bytes", "[.]samples .*visitors") - before
+        });
+    assert!(8 * newest < all && 4 * in_range < all, "{newest} and {in_range} of {all} bytes");
 }

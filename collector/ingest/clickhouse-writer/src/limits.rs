@@ -19,6 +19,8 @@ pub(crate) const REFRESH_INTERVAL: Duration = Duration::from_millis(500);
 /// How often a collector publishes the time until which its data is complete. It reads the heartbeats of the others
 /// twice as often.
 pub(crate) const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(2);
+/// Of this many reads of the heartbeats, the first asks all shards. Together they must take less than `OVERDUE`.
+pub(crate) const NEAREST_HEARTBEAT_READS_MAX: u32 = 5;
 /// Results say that a collector's records may be missing when they are this late. Clocks must agree to half of it. The
 /// other half must cover the normal age of a heartbeat, which is up to about four seconds: the intervals of inserts, of
 /// heartbeats and of their reads.

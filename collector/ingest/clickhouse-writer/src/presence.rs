@@ -1,8 +1,8 @@
 //! Tells the other collectors how far this one has come, and learns what they have stored.
 
 use crate::attempts::WriterStats;
-use crate::limits::{HEARTBEAT_INTERVAL, OVERDUE, REFRESH_INTERVAL};
-use basics::{TenantName, Timestamp, error_chain};
+use crate::limits::{HEARTBEAT_INTERVAL, NEAREST_HEARTBEAT_READS_MAX, OVERDUE, REFRESH_INTERVAL};
+use basics::{TenantId, TenantName, Timestamp, error_chain};
 use clickhouse_store::{ClickHouseError, ClickHouseStore, Client, Heartbeat};
 use engine::{DataGap, MissingData};
 use model::CollectorId;
@@ -40,17 +40,14 @@ pub struct Presence {
 impl Presence {
     /// Reads the commits of all collectors once.
     pub async fn refresh(&self) -> Result<(), ClickHouseError> {
+        self.store.refresh(&|name| self.tenant_id(name)).await
+    }
+
+    /// A tenant may have sent data only to other collectors. It needs a local id before it can be queried here.
+    fn tenant_id(&self, name: &TenantName) -> Option<TenantId> {
         let tenants = self.ingest.tenants();
-        // A tenant may have sent data only to other collectors. It needs a local id before it can be queried here.
-        self.store
-            .refresh(&|name: &TenantName| {
-                let id = tenants.find(name).map_or_else(|| tokio::task::block_in_place(|| tenants.ensure(name)), Ok);
-                id.inspect_err(
-                    |error| tracing::error!(tenant = %name, error = error_chain(error), "cannot add a tenant"),
-                )
-                .ok()
-            })
-            .await
+        let id = tenants.find(name).map_or_else(|| tokio::task::block_in_place(|| tenants.ensure(name)), Ok);
+        id.inspect_err(|error| tracing::error!(tenant = %name, error = error_chain(error), "cannot add a tenant")).ok()
     }
 
     /// Says once how far this collector has come.
@@ -65,7 +62,7 @@ impl Presence {
         let now = self.ingest.now();
         let end = Instant::now() + OVERDUE + HEARTBEAT_INTERVAL;
         // The list may lack a collector that has just started, and is empty just after the start of this one.
-        self.read_heartbeats().await;
+        self.learn_heartbeats(Heartbeat::read_all(&self.client).await.ok());
         loop {
             // This updates the entry of this collector. The entries of the others are refreshed by `run`.
             self.report_overdue();
@@ -118,7 +115,7 @@ impl Presence {
         let mut was_failing = false;
         loop {
             tokio::time::sleep(REFRESH_INTERVAL).await;
-            let refreshed = self.refresh().await;
+            let refreshed = self.store.poll(&|name| self.tenant_id(name)).await;
             let is_first_failure = !was_failing;
             was_failing = refreshed.is_err();
             if is_first_failure && let Err(error) = refreshed {
@@ -141,16 +138,21 @@ impl Presence {
     }
 
     async fn keep_reporting_overdue(&self) {
-        loop {
-            self.read_heartbeats().await;
+        let mut stored = Vec::new();
+        for round in (0..NEAREST_HEARTBEAT_READS_MAX).cycle() {
+            // A server that was taken out of the cluster gets no further heartbeats. Only a read of the others reveals that.
+            let known = if round == 0 { &[][..] } else { &stored };
+            let all = Heartbeat::read_again(&self.client, known).await.ok();
+            stored = all.clone().unwrap_or(stored);
+            self.learn_heartbeats(all);
             self.report_overdue();
             tokio::time::sleep(HEARTBEAT_INTERVAL / 2).await;
         }
     }
 
-    /// After a failure, the earlier heartbeats stay and become overdue.
-    async fn read_heartbeats(&self) {
-        if let Ok(all) = Heartbeat::read_all(&self.client).await {
+    /// After a failed read, the earlier heartbeats stay and become overdue.
+    fn learn_heartbeats(&self, all: Option<Vec<Heartbeat>>) {
+        if let Some(all) = all {
             let mut known = self.known.lock();
             // A collector that an operator has removed from the table must not stay listed as missing.
             let gone = known.iter().filter(|old| all.iter().all(|new| new.name != old.name));

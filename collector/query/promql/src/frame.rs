@@ -4,6 +4,7 @@ use crate::PromqlError;
 use crate::meter::Meter;
 use crate::plan::Moment;
 use crate::rows::{GAP, Grid, Stretch};
+use model::StepWindows;
 use std::ops::Range;
 
 /// A stretch of time for each step: after `end - range`, up to `end`.
@@ -15,6 +16,8 @@ pub(crate) struct Frame {
     first_end_ms: i64,
     /// How much later each next window ends: zero when `@` pins them.
     advance_ms: i64,
+    /// Whether a step looks only at the newest sample of its stretch.
+    needs_only_newest: bool,
 }
 
 /// The samples of one step: those from `low` on, before `high`.
@@ -34,18 +37,29 @@ impl Frame {
             Some(time) => (time, 0),
             None => (grid.first_ms, grid.step_ms),
         };
-        Frame { grid, range_ms, first_end_ms: first - moment.offset_ms, advance_ms }
+        Frame { grid, range_ms, first_end_ms: first - moment.offset_ms, advance_ms, needs_only_newest: false }
     }
 
     /// Looks back from each step.
     #[cfg(test)]
     pub(crate) fn behind(grid: Grid, range_ms: i64) -> Frame {
-        Frame { grid, range_ms, first_end_ms: grid.first_ms, advance_ms: grid.step_ms }
+        Frame { grid, range_ms, first_end_ms: grid.first_ms, advance_ms: grid.step_ms, needs_only_newest: false }
     }
 
     /// Each window begins earlier and ends later.
     pub(crate) fn widened(self, before_ms: i64, after_ms: i64) -> Frame {
         Frame { range_ms: self.range_ms + before_ms + after_ms, first_end_ms: self.first_end_ms + after_ms, ..self }
+    }
+
+    /// The same windows, for a caller that looks only at the newest sample of each.
+    pub(crate) fn for_newest(self) -> Frame {
+        Frame { needs_only_newest: true, ..self }
+    }
+
+    /// What a source needs to know to leave samples out; `None` if all steps have one window.
+    pub(crate) fn windows(&self) -> Option<StepWindows> {
+        let Frame { first_end_ms: end_ms, advance_ms: step_ms, range_ms: length_ms, needs_only_newest, .. } = *self;
+        (self.grid.count > 1 && step_ms > 0).then_some(StepWindows { end_ms, step_ms, length_ms, needs_only_newest })
     }
 
     /// The windows of some steps.

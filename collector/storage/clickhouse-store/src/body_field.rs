@@ -18,6 +18,8 @@ pub(crate) const SCALAR: Scalar<'static> =
     Scalar { text: "trimBoth(token, '\"')", is_string: "startsWith(token, '\"')" };
 /// Whether `token` is in doubt, or is null, a list, a map or a string with escapes.
 pub(crate) const IS_COMPLEX: &str = r"(substring(token, 1, 1) IN ('?', 'n', '[', '{') OR position(token, '\\') > 0)";
+/// Whether `token` is a whole number without a sign, which a double holds exactly.
+pub(crate) const IS_DIGITS: &str = "(length(token) BETWEEN 1 AND 15 AND empty(trimLeft(token, '0123456789')))";
 
 const STR: u8 = ValueKind::Str as u8;
 const MAP: u8 = ValueKind::Map as u8;
@@ -34,9 +36,11 @@ pub(crate) fn path_token(path: &str, parameters: &mut Parameters) -> Option<Stri
     if names.len() > 1 {
         // A key that is the whole path takes precedence. Paths with other dots inside their keys are left to the scan.
         let flat = member(&[path], parameters);
-        let dotted = Vec::from_iter(names[1..].iter().map(|name| format!(".{name}\"")));
-        let dotted = parameters.texts(dotted.iter().map(String::as_str));
-        json = format!("if(multiSearchAny(body, {dotted}), ifNull(nullIf({flat}, ''), {DOUBT}), {json})");
+        let mut has_dotted_key = Vec::new();
+        for name in &names[1..] {
+            has_dotted_key.push(format!("position(body, {}) > 0", parameters.text(&format!(".{name}\""))));
+        }
+        json = format!("if({}, ifNull(nullIf({flat}, ''), {DOUBT}), {json})", has_dotted_key.join(" OR "));
     }
     let logfmt = logfmt_value(path, parameters);
     Some(by_syntax(path, &json, &logfmt, parameters))
@@ -95,7 +99,8 @@ fn member(names: &[&str], parameters: &mut Parameters) -> String {
     // `JSONExtractRaw` prints a number anew, so that 1.0 becomes 1. The simple function copies it, but takes the first key at any depth.
     let copied = format!("trimBoth(simpleJSONExtractRaw(body, {}), ' \\t\\r\\n')", parameters.text(last));
     // It also misses the end of a string whose last character is a backslash.
-    let copied = format!(r#"if(empty({copied}) OR position({copied}, '\\\\"') > 0, {DOUBT}, {copied})"#);
+    let checked = format!(r#"if(empty(copied) OR position(copied, '\\\\"') > 0, {DOUBT}, copied)"#);
+    let copied = bind("copied", &copied, &checked);
     let is_unique = format!("{} = 1", repeats.join(" * "));
     let parsed = format!(
         "multiIf({} = 0 AND isValidJSON(body), '', \

@@ -93,6 +93,15 @@ pub(crate) struct Rows {
     pub(crate) rest: Option<Incoming>,
 }
 
+/// What one statement may take.
+#[derive(Clone, Copy)]
+struct RunLimits {
+    within: Duration,
+    /// Of its response, before the rest is left unread.
+    bytes_max: u64,
+    threads_max: Option<u64>,
+}
+
 impl Client {
     /// Reads the password and the certificates. Does not connect yet.
     pub fn new(settings: ClientSettings) -> Result<Client, ClickHouseError> {
@@ -176,12 +185,18 @@ impl Client {
     }
 
     /// Runs a long change, such as an `INSERT … SELECT`, with the limits of a read. After an error, any of its rows may be stored or arrive later.
-    pub(crate) async fn execute_long(&self, statement: &Statement, within: Duration) -> Result<(), ClickHouseError> {
+    /// `threads_max` applies to each server; `None` leaves it to the profile.
+    pub(crate) async fn execute_long(
+        &self,
+        statement: &Statement,
+        within: Duration,
+        threads_max: Option<u64>,
+    ) -> Result<(), ClickHouseError> {
         let settings = format!(
             "{WRITE_SETTINGS}{}&{NO_DEDUPLICATION}&parallel_distributed_insert_select=0",
             self.quorum_setting()
         );
-        let run = self.run(statement, &settings, within, LOOKUP_BYTES_MAX);
+        let run = self.run(statement, &settings, RunLimits { within, bytes_max: LOOKUP_BYTES_MAX, threads_max });
         tokio::time::timeout(within, run).await.map_err(|error| self.unreachable(error))?.map(drop)
     }
 
@@ -202,16 +217,11 @@ impl Client {
         bytes_max: u64,
     ) -> Result<Rows, ClickHouseError> {
         let settings = format!("{READ_SETTINGS}&skip_unavailable_shards={}", u8::from(shards == Shards::Reachable));
-        self.run(statement, &settings, within, bytes_max).await
+        self.run(statement, &settings, RunLimits { within, bytes_max, threads_max: None }).await
     }
 
-    async fn run(
-        &self,
-        statement: &Statement,
-        settings: &str,
-        within: Duration,
-        bytes_max: u64,
-    ) -> Result<Rows, ClickHouseError> {
+    async fn run(&self, statement: &Statement, settings: &str, run: RunLimits) -> Result<Rows, ClickHouseError> {
+        let RunLimits { within, bytes_max, threads_max } = run;
         // The server's time limit is at least a second later than the caller's deadline, so the caller normally ends
         // the read first. A large aggregation spills to disk at a third of the memory limit.
         let mut limits = vec![
@@ -224,6 +234,7 @@ impl Client {
             // Otherwise a search for the newest few matches reads far beyond them.
             ("read_in_order_use_buffering", 0),
         ];
+        limits.extend(threads_max.map(|count| ("max_threads", count)));
         // The statement and its parameters are sent as a form, because long lists would not fit into a URL.
         let fields = [("query".to_owned(), statement.sql.as_str())].into_iter().chain(statement.parameters.named());
         let mut form = String::new();

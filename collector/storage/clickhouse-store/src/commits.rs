@@ -23,6 +23,14 @@ pub struct Run(pub u64);
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Commit(pub Vec<u8>);
 
+/// Where a small table is read. Every shard has a copy of its rows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Copies {
+    /// Only on the server that gets the statement. That costs a sixth of a read of three shards, but a new shard lacks the earlier rows.
+    Nearest,
+    Of(Shards),
+}
+
 /// What the rows of a run are.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum Subject {
@@ -52,6 +60,19 @@ impl Run {
     }
 }
 
+impl Copies {
+    fn table(self, client: &Client, name: &str) -> String {
+        if self == Copies::Nearest { client.local_table(name) } else { client.table(name) }
+    }
+
+    fn shards(self) -> Shards {
+        match self {
+            Copies::Nearest => Shards::All,
+            Copies::Of(shards) => shards,
+        }
+    }
+}
+
 impl Subject {
     fn name(self) -> String {
         match self {
@@ -66,6 +87,15 @@ impl CommittedRun {
     pub(crate) fn at(time: i64) -> CommittedRun {
         let times = TimeRange { start: Timestamp(time), end: Timestamp(time) };
         CommittedRun { collector: CollectorId(0), run: 0, next_sequence: 0, times, longest: 0, expires: 0 }
+    }
+
+    /// Whether it shows all rows that another state of the same run does.
+    pub(crate) fn covers(&self, other: &CommittedRun) -> bool {
+        self.next_sequence >= other.next_sequence
+            && self.times.start <= other.times.start
+            && self.times.end >= other.times.end
+            && self.longest >= other.longest
+            && self.expires >= other.expires
     }
 
     /// Makes it cover a further row.
@@ -121,16 +151,35 @@ impl Heartbeat {
             .await
     }
 
-    /// The latest one of each collector.
+    /// The latest one of each collector, from all shards that are reachable.
     pub async fn read_all(client: &Client) -> Result<Vec<Heartbeat>, ClickHouseError> {
-        // Older heartbeats remain until ClickHouse merges them away, so the statement picks the latest itself. Every
-        // shard has a copy, so any reachable shard is enough.
-        let table = client.table("collectors");
+        Heartbeat::read(client, Copies::Of(Shards::Reachable)).await
+    }
+
+    /// Like [`Heartbeat::read_all`], but asks one server if that has all `known` collectors, and none of them further behind.
+    pub async fn read_again(client: &Client, known: &[Heartbeat]) -> Result<Vec<Heartbeat>, ClickHouseError> {
+        if client.cluster().is_some()
+            && !known.is_empty()
+            && let Ok(nearest) = Heartbeat::read(client, Copies::Nearest).await
+            && known.iter().all(|old| nearest.iter().any(|new| new.follows(old)))
+        {
+            return Ok(nearest);
+        }
+        Heartbeat::read_all(client).await
+    }
+
+    fn follows(&self, other: &Heartbeat) -> bool {
+        self.collector == other.collector && self.complete_until >= other.complete_until
+    }
+
+    async fn read(client: &Client, copies: Copies) -> Result<Vec<Heartbeat>, ClickHouseError> {
+        // Older heartbeats remain until ClickHouse merges them away, so the statement picks the latest itself.
+        let table = copies.table(client, "collectors");
         let sql = format!(
             "SELECT collector, argMax(name, seen), argMax(complete_until, seen) FROM {table} GROUP BY collector"
         );
         client
-            .look_up(&Statement::plain(sql), Shards::Reachable, |row: &mut RowReader<'_>| {
+            .look_up(&Statement::plain(sql), copies.shards(), |row: &mut RowReader<'_>| {
                 Some(Heartbeat {
                     collector: CollectorId(row.u32()?),
                     name: row.text()?.to_owned(),
@@ -141,23 +190,23 @@ impl Heartbeat {
     }
 }
 
+/// A run with its tenant and subject.
+pub(crate) type TenantRun = (TenantName, Subject, CommittedRun);
+
 /// The runs of all tenants.
-pub(crate) async fn read_runs(
-    client: &Client,
-    shards: Shards,
-) -> Result<Vec<(TenantName, Subject, CommittedRun)>, ClickHouseError> {
+pub(crate) async fn read_runs(client: &Client, copies: Copies) -> Result<Vec<TenantRun>, ClickHouseError> {
     // A run has a row for each commit and shard until ClickHouse merges them. Only minima and maxima are taken, so a
     // commit that was published twice, or has reached only some shards, gives the same result.
     let sql = format!(
         "SELECT tenant, signal, collector, run, max(next_sequence), min(first_time), max(last_time), max(longest), \
          toUInt32(max(expires)) FROM {} GROUP BY tenant, signal, collector, run",
-        client.table("commits")
+        copies.table(client, "commits")
     );
     let subjects = Vec::from_iter(
         Telemetry::ALL.into_iter().flat_map(|signal| [Subject::Stored(signal), Subject::Deleted(signal)]),
     );
     client
-        .look_up(&Statement::plain(sql), shards, |row: &mut RowReader<'_>| {
+        .look_up(&Statement::plain(sql), copies.shards(), |row: &mut RowReader<'_>| {
             let tenant = tenant_named(row.text()?)?;
             let subject = row.text()?;
             let collector = CollectorId(row.u32()?);

@@ -162,19 +162,6 @@ impl<'a> Translator<'a> {
         self.for_streams(&Filter::Exists(Field::Attribute(key.into()))).is_none_or(|sql| sql != NONE)
     }
 
-    /// A list of the attributes that may give a field with one of these keys its value, each as its key, text and kind.
-    pub(crate) fn attributes_for(&mut self, keys: &[&str]) -> String {
-        let outer = keys.iter().flat_map(|key| path::halves(key).map(|(first, _)| first));
-        let outer = self.parameters.texts(outer);
-        let keys = self.parameters.texts(keys.iter().copied());
-        // A scalar at the start of a path gives no value, so its text is left out.
-        format!(
-            "arrayMap(entry -> if(has({keys}, entry.1) OR entry.3 > {NESTED}, entry, (entry.1, '', toUInt8(0))), \
-             arrayFilter(entry -> has({keys}, entry.1) OR has({outer}, entry.1), \
-             arrayZip(CAST(mapKeys(attributes), 'Array(String)'), mapValues(attributes), attribute_kinds)))"
-        )
-    }
-
     fn bound(&mut self, filter: &Filter, bound: Bound) -> String {
         let field = match filter {
             Filter::All => return ALL.to_owned(),
@@ -454,6 +441,19 @@ pub(crate) fn filter_fields(filter: &Filter) -> Vec<&Field> {
         | Filter::Compare { field, .. }
         | Filter::Range { field, .. } => vec![field],
     }
+}
+
+/// A list of the attributes that may give a field with one of these keys its value, each as its key, text and kind.
+pub(crate) fn attributes_for(keys: &[&str], parameters: &mut Parameters) -> String {
+    let outer = keys.iter().flat_map(|key| path::halves(key).map(|(first, _)| first));
+    let outer = parameters.texts(outer);
+    let keys = parameters.texts(keys.iter().copied());
+    // A scalar at the start of a path gives no value, so its text is left out.
+    format!(
+        "arrayMap(entry -> if(has({keys}, entry.1) OR entry.3 > {NESTED}, entry, (entry.1, '', toUInt8(0))), \
+         arrayFilter(entry -> has({keys}, entry.1) OR has({outer}, entry.1), \
+         arrayZip(CAST(mapKeys(attributes), 'Array(String)'), mapValues(attributes), attribute_kinds)))"
+    )
 }
 
 /// Whether both bounds of a condition on a field are the same, if it has a translation.

@@ -20,6 +20,9 @@ pub(crate) const WATCH_INTERVAL: Duration = Duration::from_millis(20);
 /// Results are marked as incomplete when the commits were last read longer ago. The commits are read twice a second. A
 /// lower value would mark results after a single slow read, and a higher one would hide an outage for longer.
 pub(crate) const COMMITS_AGE_MAX: Duration = Duration::from_secs(5);
+/// In a cluster, the commits are read from all shards this often, and otherwise from one server. It equals `COMMITS_AGE_MAX`, so a server
+/// that has stopped getting commits hides them no longer than an outage would.
+pub(crate) const ALL_COPIES_INTERVAL: Duration = COMMITS_AGE_MAX;
 /// Failed reads are logged at most this often.
 pub(crate) const LOG_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -57,6 +60,8 @@ pub(crate) const TERM_WORDS_MAX: usize = 8;
 pub(crate) const PARAMETERS_MAX: usize = 500;
 /// A filter with a longer parameter stays out of the statement. ClickHouse limits one to 128 KiB.
 pub(crate) const PARAMETER_BYTES_MAX: u64 = 120 * KIB;
+/// If the attribute keys that a scan reads are longer together, it fetches all attributes. Their escaped paths must fit into a parameter.
+pub(crate) const PROJECTED_KEY_BYTES_MAX: usize = 1_024;
 /// A filter with longer SQL stays out of the statement.
 pub(crate) const CONDITION_BYTES_MAX: u64 = 64 * KIB;
 /// With a longer statement, records are fetched instead of aggregated. ClickHouse limits one to 256 KiB.
@@ -100,6 +105,8 @@ pub(crate) const KNOWN_SERIES_MAX: usize = 1_800_000;
 pub(crate) const SERIES_PER_LOAD_MAX: usize = 32_000;
 /// Such a statement aims at this many samples, if a series has one every 15 seconds. Each further one reads its metrics again.
 pub(crate) const SAMPLES_PER_LOAD: u64 = 2_500_000;
+/// From this step on, ClickHouse picks the newest sample of each step for an instant selector. Shorter steps have too few samples.
+pub(crate) const THINNED_STEP_MS_MIN: i64 = 120_000;
 /// Once its series take this much compressed, the rest of its response is dropped.
 pub(crate) const LOAD_BYTES_MAX: u64 = 16 * MIB;
 /// A snapshot keeps this much of such series, outside the query's memory. Those that were used longest ago are loaded again if needed.
@@ -122,6 +129,10 @@ pub(crate) const VERSIONS_KEPT: u64 = 32;
 pub(crate) const ROLLUP_DELAY: Duration = Duration::from_secs(15);
 /// One statement rolls up whole minutes, until they have this many records.
 pub(crate) const STEP_RECORDS: u64 = 300_000;
+/// A step with up to this many records runs on one thread of each server, which takes a few seconds.
+pub(crate) const SINGLE_THREAD_RECORDS_MAX: u64 = 600_000;
+/// A step sorts the durations of its spans if a statement has this much memory for each. Otherwise it counts them in maps, which is slower.
+pub(crate) const SORTED_DURATION_BYTES: u64 = 256;
 /// Such a statement, or one of a migration, fails if it takes longer.
 pub(crate) const ROLLUP_TIMEOUT: Duration = Duration::from_secs(900);
 /// The rollups of a tenant without new commits are checked against their records this often.

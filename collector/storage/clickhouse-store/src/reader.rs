@@ -9,6 +9,7 @@ mod deletes;
 mod families;
 mod open_response;
 mod plan;
+mod projection;
 mod records;
 mod remote_spans;
 mod rollups;
@@ -21,10 +22,10 @@ pub use deletes::CommittedDelete;
 pub use rollups::{RollupBuilder, RollupError, RollupSweeper};
 
 use crate::client::{Client, Rows, Shards};
-use crate::commits::{CommittedRun, Subject, read_runs};
+use crate::commits::{CommittedRun, Copies, Subject, TenantRun, read_runs};
 use crate::error::ClickHouseError;
 use crate::insert::unix_seconds;
-use crate::limits::{COMMITS_AGE_MAX, LOG_INTERVAL, PORTION_BYTES, WATCH_INTERVAL};
+use crate::limits::{ALL_COPIES_INTERVAL, COMMITS_AGE_MAX, LOG_INTERVAL, PORTION_BYTES, WATCH_INTERVAL};
 use crate::row_binary::RowReader;
 use crate::schema::check_tables;
 use crate::statement::{Parameters, Statement};
@@ -61,6 +62,8 @@ struct CommittedRuns {
     runs: HashMap<(TenantId, Subject), NamedRuns>,
     /// When their read began; `None` before the first one.
     read_at: Option<Duration>,
+    /// The same for the last read that asked all shards.
+    all_read_at: Option<Duration>,
 }
 
 /// One signal of one tenant at one moment. Clones share what they lack.
@@ -86,9 +89,23 @@ impl ClickHouseStore {
     }
 
     /// Reads the commits, which later snapshots then show. `id_of` gives the number that this process has for a tenant; if it has
-    /// none, the results of that tenant are empty. Call it at least once a second.
+    /// none, the results of that tenant are empty. Call it, or [`ClickHouseStore::poll`], at least once a second.
     pub async fn refresh(
         &self,
+        id_of: &(dyn Fn(&TenantName) -> Option<TenantId> + Sync),
+    ) -> Result<(), ClickHouseError> {
+        self.refresh_from(Copies::Of(Shards::Reachable), id_of).await
+    }
+
+    /// Like [`ClickHouseStore::refresh`], but mostly asks only one server of a cluster. If that has just left the cluster, the commits
+    /// of up to five seconds are missing.
+    pub async fn poll(&self, id_of: &(dyn Fn(&TenantName) -> Option<TenantId> + Sync)) -> Result<(), ClickHouseError> {
+        self.refresh_from(Copies::Nearest, id_of).await
+    }
+
+    async fn refresh_from(
+        &self,
+        copies: Copies,
         id_of: &(dyn Fn(&TenantName) -> Option<TenantId> + Sync),
     ) -> Result<(), ClickHouseError> {
         // The time is taken before the read, because the response may lack any commit that is published while it runs.
@@ -99,14 +116,12 @@ impl ClickHouseStore {
             check_tables(client).await?;
         }
         let mut all: HashMap<(TenantName, Subject), Vec<CommittedRun>> = HashMap::new();
-        // Every shard has a copy of the commits, so queries can continue while a shard is down.
-        let mut runs = read_runs(client, Shards::Reachable).await?;
-        // Two results cannot be trusted. Without any reachable shard, ClickHouse returns no rows and no error. And a
-        // shard that was added later lacks the earlier commits, which shows as a known run that is missing before its
-        // expiry. A read of all shards then gives either the whole list or an error.
-        if runs.is_empty() || self.knows_other_runs(&runs.iter().map(|(_, _, run)| run.run).collect()) {
-            runs = read_runs(client, Shards::All).await?;
-        }
+        let all_read_at = self.0.committed.read().all_read_at;
+        let nearest = if copies == Copies::Nearest { self.read_nearest_runs().await } else { None };
+        let (runs, all_read_at) = match nearest {
+            Some(runs) => (runs, all_read_at),
+            None => (self.read_all_runs().await?, read_at),
+        };
         for (tenant, subject, run) in runs {
             all.entry((tenant, subject)).or_default().push(run);
         }
@@ -115,13 +130,52 @@ impl ClickHouseStore {
             let Some(id) = id_of(&name) else { continue };
             by_id.insert((id, subject), (name, runs.into()));
         }
-        let new = CommittedRuns { runs: by_id, read_at };
+        let new = CommittedRuns { runs: by_id, read_at, all_read_at };
         let mut committed = self.0.committed.write();
         // Refreshes can overlap. A slow one must not replace a newer result, which would hide visible rows again.
         if committed.read_at <= read_at {
             *committed = new;
         }
         Ok(())
+    }
+
+    /// The runs that one server of a cluster has; `None` if all shards have to be asked.
+    async fn read_nearest_runs(&self) -> Option<Vec<TenantRun>> {
+        self.0.client.cluster()?;
+        // A server that was taken out of the cluster gets no further commits. Only a read of the others reveals that.
+        let all_read_at = self.0.committed.read().all_read_at?;
+        if self.0.clock.monotonic() > all_read_at + ALL_COPIES_INTERVAL {
+            return None;
+        }
+        let runs = read_runs(&self.0.client, Copies::Nearest).await.ok()?;
+        if runs.is_empty() || self.knows_later_commits(&runs) { None } else { Some(runs) }
+    }
+
+    async fn read_all_runs(&self) -> Result<Vec<TenantRun>, ClickHouseError> {
+        // Every shard has a copy of the commits, so queries can continue while a shard is down.
+        let runs = read_runs(&self.0.client, Copies::Of(Shards::Reachable)).await?;
+        // Two results cannot be trusted. Without any reachable shard, ClickHouse returns no rows and no error. And a
+        // shard that was added later lacks the earlier commits, which shows as a known run that is missing before its
+        // expiry. A read of all shards then gives either the whole list or an error.
+        if runs.is_empty() || self.knows_other_runs(&runs.iter().map(|(_, _, run)| run.run).collect()) {
+            return read_runs(&self.0.client, Copies::Of(Shards::All)).await;
+        }
+        Ok(runs)
+    }
+
+    /// Whether some runs lack anything that the last read had, and that has not expired.
+    fn knows_later_commits(&self, runs: &[TenantRun]) -> bool {
+        let found: HashMap<_, _> =
+            runs.iter().map(|(tenant, subject, run)| ((tenant, *subject, run.run), run)).collect();
+        let now = unix_seconds(self.0.clock.now());
+        for ((_, subject), (tenant, known_runs)) in &self.0.committed.read().runs {
+            for known in known_runs.iter().filter(|known| known.expires > now) {
+                if !found.get(&(tenant, *subject, known.run)).is_some_and(|run| run.covers(known)) {
+                    return true;
+                }
+            }
+        }
+        false
     }
 
     /// Whether new snapshots show all that was committed before this monotonic time.

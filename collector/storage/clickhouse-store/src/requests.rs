@@ -9,7 +9,7 @@
 //! Start at [`claim`].
 
 use crate::client::{Client, Shards};
-use crate::commits::{Run, read_runs};
+use crate::commits::{Copies, Run, read_runs};
 use crate::error::ClickHouseError;
 use crate::limits::{CLAIM_POLL_INTERVAL, CLAIM_WAIT, NUMBERS_PER_PARAMETER_MAX};
 use crate::row_binary::RowReader;
@@ -139,7 +139,7 @@ async fn other_copies(
     // Find how far each run is committed. The commits are read anew, since the wait must end as soon as the other
     // writer commits. A run has a row for each tenant, and the highest sequence among them counts.
     let mut runs: HashMap<u64, (CollectorId, u64)> = HashMap::new();
-    for (_, _, run) in read_runs(client, Shards::All).await? {
+    for (_, _, run) in read_runs(client, Copies::Of(Shards::All)).await? {
         let (_, next) = runs.entry(run.run).or_insert((run.collector, 0));
         *next = run.next_sequence.max(*next);
     }

@@ -66,12 +66,11 @@ impl<'a> Scalar<'a> {
     fn equals(self, values: &[Box<str>], parameters: &mut Parameters) -> String {
         let Scalar { text, is_string } = self;
         let is_listed = format!("{text} IN {}", parameters.texts(values.iter().map(|value| &**value)));
-        let numbers = Vec::from_iter(values.iter().filter_map(|value| to_double(&Literal::number(value)?)));
         if is_string == "1" {
             return is_listed;
         }
-        // Adding zero turns minus zero into zero. A JSON number with more digits than a double has counts as a string.
-        let bits = parameters.list("UInt64", numbers.iter().map(|number| (number + 0.0).to_bits()));
+        // A JSON number with more digits than a double has counts as a string.
+        let bits = number_bits(values, parameters);
         let is_equal = bind(
             "number",
             &self.number(),
@@ -159,6 +158,25 @@ impl<'a> Scalar<'a> {
             "if({is_string} OR {text} IN ('true', 'false') OR toString(toInt64OrZero({text})) = {text}, {verdict}, NULL)"
         ))
     }
+}
+
+/// The verdict of a condition on a field whose only value is the double `number`; `None` unless it compares numbers.
+pub(crate) fn number_verdict(number: &str, filter: &Filter, parameters: &mut Parameters) -> Option<String> {
+    let values = match filter {
+        Filter::Equals { value, .. } => std::slice::from_ref(value),
+        Filter::OneOf { values, .. } => values,
+        Filter::Compare { comparison, literal, .. } => {
+            return Some(format!("{number} {} {}", operator(*comparison), parameters.double(to_double(literal)?)));
+        }
+        _ => return None,
+    };
+    Some(format!("reinterpretAsUInt64({number} + 0.0) IN {}", number_bits(values, parameters)))
+}
+
+/// A list with the bits of those values that are numbers. Adding zero turns minus zero into zero.
+fn number_bits(values: &[Box<str>], parameters: &mut Parameters) -> String {
+    let numbers = values.iter().filter_map(|value| to_double(&Literal::number(value)?));
+    parameters.list("UInt64", numbers.map(|number| (number + 0.0).to_bits()))
 }
 
 pub(crate) fn operator(comparison: Comparison) -> &'static str {

@@ -486,7 +486,7 @@ pub async fn migrate(client: &Client) -> Result<(), ClickHouseError> {
     }
     for sql in migrations(client.database(), Deployment::Server) {
         let began = tokio::time::Instant::now();
-        if let Err(error) = client.execute_long(&Statement::plain(sql), ROLLUP_TIMEOUT).await {
+        if let Err(error) = client.execute_long(&Statement::plain(sql), ROLLUP_TIMEOUT, None).await {
             // A lost connection is worth another attempt. A refusal or a timeout would only recur.
             let is_transient =
                 matches!(error, ClickHouseError::Unreachable { .. }) && began.elapsed() < WRITE_TIMEOUT / 2;

@@ -19,6 +19,7 @@ use crate::snapshot::{SeriesSnapshot, matcher_metric};
 use bounds::{Bound, read_bounds};
 use model::{
     FoundSeries, LabelMatcher, LabelSet, NAME_LABEL, QueryWatch, Samples, SeriesError, SeriesSelection, SeriesSource,
+    StepWindows,
 };
 use parking_lot::RwLock;
 use std::collections::{BTreeSet, HashMap};
@@ -288,6 +289,21 @@ impl SeriesSource for ClassicView<'_> {
             first += run.len();
         }
         Ok(())
+    }
+
+    fn read_steps(
+        &self,
+        selection: &SeriesSelection,
+        windows: StepWindows,
+        series: &[FoundSeries],
+        watch: &dyn QueryWatch,
+        each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
+    ) -> Result<(), SeriesError> {
+        // A computed series depends on the resets between the windows.
+        if series.iter().any(|series| series.position & COMPUTED != 0) {
+            return self.read(selection, series, watch, each);
+        }
+        self.stored.read_steps(selection, windows, series, watch, each)
     }
 }
 

@@ -15,7 +15,7 @@ use crate::snapshot::SeriesSnapshot;
 use basics::{TenantId, Timestamp};
 use engine::ExternalDeleteError;
 use engine::series::RowKinds;
-use model::{CollectorId, Exemplar, LabelSet, QueryWatch, Samples, SeriesError, SeriesSelection};
+use model::{CollectorId, Exemplar, LabelSet, QueryWatch, Samples, SeriesError, SeriesSelection, StepWindows};
 use parking_lot::Mutex;
 use std::collections::{BTreeSet, VecDeque};
 use std::convert::Infallible;
@@ -51,14 +51,11 @@ pub trait ExternalSeries: Debug + Send + Sync {
         watch: &dyn QueryWatch,
     ) -> Result<Vec<Box<str>>, SeriesFetchError>;
 
-    /// The rows of these kinds that the first of some series have in a range of milliseconds, both ends included. It returns at least one
-    /// series, and as many as suit one request.
+    /// The wanted rows of the first of some series. It returns at least one series, and as many as suit one request.
     fn read(
         &self,
         series: &[LabelSet],
-        first_ms: i64,
-        last_ms: i64,
-        kinds: RowKinds,
+        wanted: WantedRows,
         watch: &dyn QueryWatch,
     ) -> Result<Vec<FetchedSeries>, SeriesFetchError>;
 
@@ -68,6 +65,19 @@ pub trait ExternalSeries: Debug + Send + Sync {
     /// Whether even a successful read may give an incomplete result: the commits were stale, a shard was skipped, or an
     /// earlier read of the same snapshot has failed.
     fn is_incomplete(&self) -> bool;
+}
+
+/// The rows that are wanted of a series.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct WantedRows {
+    /// The first time, in milliseconds.
+    pub first_ms: i64,
+    /// The last time, inclusive.
+    pub last_ms: i64,
+    /// Their kinds.
+    pub kinds: RowKinds,
+    /// Floats that none of these needs may be left out. Histograms may not, since corrections are among them.
+    pub windows: Option<StepWindows>,
 }
 
 /// Why a read of series from the database has no result.

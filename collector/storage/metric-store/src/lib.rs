@@ -38,7 +38,9 @@ pub use classic::ClassicView;
 pub use delete::{FreezeNow, SeriesDelete};
 pub use engine::series::stored_hash;
 pub use error::MetricStoreError;
-pub use external::{ExternalSeries, ExternalSeriesStore, FetchedSeries, SampleBatch, SeriesFetchError, StoredSamples};
+pub use external::{
+    ExternalSeries, ExternalSeriesStore, FetchedSeries, SampleBatch, SeriesFetchError, StoredSamples, WantedRows,
+};
 pub use head::HeadStats;
 pub use snapshot::{SeriesSnapshot, matcher_metric};
 pub use store::{MetricStore, MetricStoreSettings};

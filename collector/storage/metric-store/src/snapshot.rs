@@ -23,13 +23,14 @@ use engine::series::{FoundRow, GroupFinder, LabelHash, RowKinds, RowScope};
 use engine::{PartError, SeriesTombstones, TenantView};
 use model::{
     FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QueryWatch, Samples, SeriesError, SeriesSelection,
-    SeriesSource,
+    SeriesSource, StepWindows,
 };
 use parking_lot::{Mutex, RwLock};
 use series_table::SeriesTable;
 use std::cmp::Ordering;
 use std::collections::hash_map::{Entry, HashMap};
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 /// The series of one tenant at one moment.
 #[derive(Default)]
@@ -48,6 +49,8 @@ pub struct SeriesSnapshot {
     /// Where the corrections of a metric's series are after a time.
     later: Mutex<HashMap<MetricAfter, Arc<SourcesByLabels>>>,
     damage: Option<Mutex<Vec<String>>>,
+    /// Whether a series had to be read again for its corrections. Its neighbours probably have some too, so they are read whole.
+    has_corrections: AtomicBool,
 }
 
 /// Where the samples of a series are.
@@ -440,7 +443,18 @@ impl SeriesSource for SeriesSnapshot {
         watch: &dyn QueryWatch,
         each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
     ) -> Result<(), SeriesError> {
-        self.read_samples(selection, series, watch, each)
+        self.read_samples(selection, None, series, watch, each)
+    }
+
+    fn read_steps(
+        &self,
+        selection: &SeriesSelection,
+        windows: StepWindows,
+        series: &[FoundSeries],
+        watch: &dyn QueryWatch,
+        each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
+    ) -> Result<(), SeriesError> {
+        self.read_samples(selection, Some(windows), series, watch, each)
     }
 }
 

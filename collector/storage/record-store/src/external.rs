@@ -62,6 +62,10 @@ pub trait ExternalPages: Debug + Send + Sync {
     /// The newest records before a position.
     fn page(&self, request: PageRequest, watch: &dyn FetchWatch) -> Result<Page, FetchError>;
 
+    /// The same records, for a scan that reads only their positions and these fields, besides those of the selection's filter. Their
+    /// other fields are arbitrary.
+    fn keep_fields(&self, fields: &[Field]) -> Box<dyn ExternalPages>;
+
     /// Counts matches of the selection's filter in groups, and passes the counts to `take` in portions. Only the last portion has
     /// families and a rest. After an error, the portions so far must be discarded, and all records read instead.
     fn count(

@@ -67,6 +67,19 @@ fn draw_pipe(random: &mut Rng) -> String {
     format!("stats {first} as x, {second} as y, max(time) by {group}{}", pick(random, ["", ", 2m"]))
 }
 
+/// A pipe that runs in the collector, which then fetches only some columns.
+fn draw_step(random: &mut Rng) -> String {
+    match random.u8(..4) {
+        0 => "parse json".to_owned(),
+        1 => "parse logfmt".to_owned(),
+        2 => format!(
+            "parse regex /(?P<b>[0-9a]+)/ from {}",
+            pick(random, FIELDS.into_iter().chain(["message", "trace_id"]))
+        ),
+        _ => format!("parse json | where {}", draw_filter(random)),
+    }
+}
+
 /// Returns the result, and the number of rows that were fetched for it.
 fn run(snapshot: &Snapshot, query: &str) -> (PipelineResult, u64) {
     let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
@@ -98,10 +111,13 @@ fn random_filters_and_pipes_agree_after_deletes_and_late_data() {
         if !text.contains(r"\b") && !text.contains(r"\w") {
             shards.check(&snapshot, &search_lang::parse(&text, NOW).unwrap());
         }
-        let query = format!("{} | {}", pick(&mut random, [text.as_str(), &text, "*"]), draw_pipe(&mut random));
-        let [found, wanted] = [&snapshot, &embedded].map(|store| run(store, &query).0);
-        assert_eq!(exact(&found.rows), exact(&wanted.rows), "{query}");
-        assert_eq!(found.matched, wanted.matched, "{query}");
+        let filter = pick(&mut random, [text.as_str(), &text, "*"]);
+        let pipe = draw_pipe(&mut random);
+        for query in [format!("{filter} | {pipe}"), format!("{filter} | {} | {pipe}", draw_step(&mut random))] {
+            let [found, wanted] = [&snapshot, &embedded].map(|store| run(store, &query).0);
+            assert_eq!(exact(&found.rows), exact(&wanted.rows), "{query}");
+            assert_eq!(found.matched, wanted.matched, "{query}");
+        }
     }
 }
 
@@ -144,6 +160,35 @@ fn large_groups_samples_and_many_streams_fetch_few_rows() {
     assert_eq!(result.unwrap().matched, 6_000);
     // The threshold, and for each drawn record its stream and two fetches.
     assert!(guard.fetches().rows <= 1 + 3 * 50);
+}
+
+#[test]
+fn a_pipe_in_the_collector_fetches_only_the_columns_that_it_reads() {
+    const RECORD_COUNT: u64 = 200;
+    const LARGE_BYTES: u64 = 5_000;
+    let mut shards = Shards::start();
+    let large = "x".repeat(usize::try_from(LARGE_BYTES).unwrap());
+    let mut records = Vec::from_iter((0..RECORD_COUNT.cast_signed()).map(order));
+    for record in &mut records {
+        record.body = text(&format!("order=7 note={large}"));
+        record.attributes = vec![("wait".into(), text("12ms")), ("stack".into(), text(&large))];
+    }
+    shards.store("shop", 1, records);
+    let snapshot = shards.snapshot();
+    let embedded = build_snapshot(&shards.records);
+    for (query, large_count) in [
+        ("* | stats avg(wait)", 0),
+        ("* | parse regex /(?P<number>[0-9]+)/ from wait | top 3 by number", 0),
+        ("* | parse logfmt | stats count() by order, wait", 1),
+        ("* | parse logfmt | stats count_distinct(stack) by order", 2),
+    ] {
+        let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
+        let request = PipelineRequest { filter, pipes, range: TimeRange::ALL, rows_max: 10, now: NOW };
+        let guard = unlimited_guard();
+        let found = pipeline(&snapshot, &request, &guard).unwrap();
+        assert_eq!(exact(&found.rows), exact(&run(&embedded, query).0.rows), "{query}");
+        assert_eq!(guard.fetches().bytes / (RECORD_COUNT * LARGE_BYTES), large_count, "{query}");
+    }
 }
 
 /// The records are of the snapshot's second collector, after the reader itself.

@@ -56,7 +56,13 @@ pub(super) fn gather(
     };
     let mut targets = Vec::new();
     let mut from_rollups = Progress::default();
-    match template.target()? {
+    let target = template.target()?;
+    if let Target::Groups(groups @ (Groups::Stats(_) | Groups::Top(_))) = &target
+        && let Some(fields) = required_reads(&plan.steps, groups.fields()).fields()
+    {
+        scan.sources.keep_fields(fields);
+    }
+    match target {
         target @ Target::Newest(_) => {
             let mut feed = Feed::new(std::mem::take(&mut plan.steps), target);
             let progress = scan.newest_first(&mut feed, guard);

@@ -116,6 +116,11 @@ impl Reads {
         are_attributes.then_some(&self.fields)
     }
 
+    /// The fields; `None` if a term without a field may read any.
+    pub(super) fn fields(&self) -> Option<&[Field]> {
+        if self.has_anywhere { None } else { Some(&self.fields) }
+    }
+
     pub(crate) fn add_position(&mut self) {
         self.has_position = true;
     }

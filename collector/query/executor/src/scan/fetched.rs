@@ -12,7 +12,7 @@ use crate::limits::{
 use basics::Reservation;
 use engine::Batch;
 use filter::{CompiledFilter, CutShort, QueryGuard, RowBitmap, Slice, Stop};
-use model::{CollectorId, Filter, RecordPosition, Stream};
+use model::{CollectorId, Field, Filter, RecordPosition, Stream};
 use parking_lot::Mutex;
 use record_store::{
     ExternalPages, FetchError, Grouping, Longest, Page, PageRequest, RecordColumns, Selection, Snapshot,
@@ -90,6 +90,11 @@ impl FetchedPages {
 
     pub(super) fn from_pages(pages: Box<dyn ExternalPages>) -> FetchedPages {
         FetchedPages { pages, state: Mutex::default(), is_rest: false }
+    }
+
+    /// See [`ExternalPages::keep_fields`].
+    pub(super) fn keep_fields(&mut self, fields: &[Field]) {
+        self.pages = self.pages.keep_fields(fields);
     }
 
     /// See [`ExternalPages::count`].

@@ -483,6 +483,13 @@ impl Sources {
         left_out
     }
 
+    /// Has the database send only these fields, and those of the filter. Call it before the scan.
+    pub(crate) fn keep_fields(&mut self, fields: &[Field]) {
+        if let Some(fetched) = &mut Arc::get_mut(&mut self.list).expect("no worker is running").fetched {
+            fetched.keep_fields(fields);
+        }
+    }
+
     /// The records of the database, if it may aggregate them.
     pub(super) fn countable(&self) -> Option<&FetchedPages> {
         self.list.countable().ok()

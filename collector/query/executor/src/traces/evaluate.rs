@@ -76,6 +76,15 @@ impl<'q> Leaves<'q> {
         }
     }
 
+    /// The fields that the expressions read; `None` if a term without a field may read any.
+    pub(super) fn all_fields(&self) -> Option<Vec<Field>> {
+        let mut fields = Vec::from_iter(self.fields.iter().copied().cloned());
+        for filter in &self.filters {
+            fields.extend(crate::filter_fields::all_fields_of_filter(filter)?);
+        }
+        Some(fields)
+    }
+
     pub(super) fn reader(&'q self) -> Result<LeafReader<'q>, QueryError> {
         let compiled = self.filters.iter().map(|filter| CompiledFilter::compile(filter)).collect::<Result<_, _>>()?;
         Ok(LeafReader { leaves: self, compiled })

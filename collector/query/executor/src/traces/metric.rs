@@ -10,7 +10,7 @@ use super::evaluate::{LeafReader, Leaves, SpanFacts, Statistic, Trace, joined};
 use super::outline::{Outline, OutlineColumns};
 use crate::limits::{ENTRY_BYTES, INDEXED_CANDIDATES_MAX, PIPES_GRACE, TRACE_SERIES_MAX};
 use crate::lines::Windows;
-use crate::scan::{Accumulator, HeldMemory, Matches, ParallelAccumulator, Scan, SummaryAccumulator, scan_all};
+use crate::scan::{Accumulator, HeldMemory, Matches, ParallelAccumulator, Scan, SummaryAccumulator};
 use basics::{Reservation, Timestamp};
 use filter::{CutShort, QueryError, QueryGuard, Stop};
 use hashbrown::HashMap;
@@ -78,11 +78,10 @@ pub fn trace_metric(
             && let Some(summary) = summary_request(metric)
         {
             let slots = TimeSlots::dividing(windows.range().end, [windows.step, windows.length]);
-            Scan::new(snapshot, &filter, windows.range().into(), guard)?
-                .read_summarized(&summary, &slots, guard, make)?
+            scan_leaves(snapshot, &filter, &leaves, windows, guard)?.read_summarized(&summary, &slots, guard, make)?
         } else {
             let filter = Filter::And(needed_for(condition).into_iter().map(|needed| needed.filter).collect());
-            scan_all(snapshot, &filter, windows.range(), guard, make)?
+            scan_leaves(snapshot, &filter, &leaves, windows, guard)?.read_all(guard, make)?
         };
         for other in scan.outputs {
             table.absorb(other);
@@ -118,6 +117,21 @@ pub fn trace_metric(
         }
     }
     Ok(result)
+}
+
+/// A scan that fetches from a database only what the expressions read.
+fn scan_leaves(
+    snapshot: &Snapshot,
+    filter: &Filter,
+    leaves: &Leaves<'_>,
+    windows: Windows,
+    guard: &QueryGuard,
+) -> Result<Scan, QueryError> {
+    let mut scan = Scan::new(snapshot, filter, windows.range().into(), guard)?;
+    if let Some(fields) = leaves.all_fields() {
+        scan.sources.keep_fields(&fields);
+    }
+    Ok(scan)
 }
 
 /// The filter for exactly the spans that meet a condition; `None` if it calculates.

@@ -189,7 +189,7 @@ impl<'e> Flow<'e> {
 
     /// The newest sample before each step.
     pub(crate) fn newest(evaluator: &'e Evaluator<'_>, selector: &'e Selector, grid: Grid, wanted: Newest) -> Flow<'e> {
-        let frame = evaluator.frame(selector.moment, evaluator.engine.settings.lookback_ms, grid);
+        let frame = evaluator.frame(selector.moment, evaluator.engine.settings.lookback_ms, grid).for_newest();
         let sampler: Sampler<'e> =
             Box::new(move |_, samples| newest_samples(samples, &frame, wanted, &evaluator.meter));
         Flow { loses_name: wanted != Newest::Value, ..Flow::from(Source::Series { selector, frame, sampler }, grid) }

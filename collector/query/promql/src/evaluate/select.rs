@@ -146,7 +146,7 @@ impl Evaluator<'_> {
             if let Some(slices) = slices {
                 slices.read(self, &selection, piece, &mut result, each)?;
             } else {
-                self.read(&selection, piece, usize::MAX, &mut |index: usize, samples: &Samples| {
+                self.read(&selection, None, piece, usize::MAX, &mut |index: usize, samples: &Samples| {
                     each(&mut result, &piece[index].labels, Stretch::from_samples(samples))
                 })?;
             }
@@ -247,7 +247,7 @@ impl Evaluator<'_> {
     ) -> Result<Vec<(LabelSet, Samples)>, PromqlError> {
         let mut series = Vec::with_capacity(piece.len());
         for some in piece.chunks(8).take_while(|_| !is_too_much.load(Ordering::Relaxed)) {
-            let is_read = self.read(selection, some, SLICE_BYTES, &mut |index, samples| {
+            let is_read = self.read(selection, None, some, SLICE_BYTES, &mut |index, samples| {
                 let size = Stretch::from_samples(samples).size();
                 if self.meter.hold(size).is_err() {
                     is_too_much.store(true, Ordering::Relaxed);

@@ -11,7 +11,7 @@ use crate::frame::Frame;
 use crate::limits::{RANGES_PER_SLICE_MIN, SLICE_BYTES};
 use crate::meter::{Size, signed};
 use crate::rows::{GAP, Stretch, Values, size_of_histograms};
-use model::{FoundSeries, LabelSet, QueryWatch, Samples, SeriesError, SeriesSelection};
+use model::{FoundSeries, LabelSet, QueryWatch, Samples, SeriesError, SeriesSelection, StepWindows};
 use std::sync::atomic::{AtomicBool, AtomicIsize, Ordering};
 
 /// Turns samples into a value for each step of the whole frame.
@@ -38,7 +38,7 @@ impl<T> Slices<'_, T> {
     ) -> Result<(), PromqlError> {
         let count = self.frame.grid.count;
         let mut done = 0;
-        evaluator.read(selection, series, self.bytes_max(count), &mut |index, samples| {
+        evaluator.read(selection, self.frame.windows(), series, self.bytes_max(count), &mut |index, samples| {
             done = index + 1;
             whole(result, &series[index].labels, Stretch::from_samples(samples))
         })?;
@@ -52,18 +52,24 @@ impl<T> Slices<'_, T> {
                 let frame = self.frame.for_steps(range.clone());
                 let slice =
                     SeriesSelection { first_ms: frame.first_ms(), last_ms: frame.last_ms(), ..selection.clone() };
-                let is_read = evaluator.read(&slice, group, self.bytes_max(range.len()), &mut |index, samples| {
-                    let values = (self.sample)(&group[index].labels, Stretch::from_samples(samples))?;
-                    let series = &mut all[index];
-                    series.floats[range.clone()].copy_from_slice(&values.floats[range.clone()]);
-                    if let Some(histograms) = values.histograms.get(range.clone()) {
-                        let added = count - series.histograms.len() + size_of_histograms(histograms);
-                        held.grow(Size { samples: added, bytes: 0 })?;
-                        series.histograms.resize(count, None);
-                        series.histograms[range.clone()].clone_from_slice(histograms);
-                    }
-                    Ok(())
-                })?;
+                let is_read = evaluator.read(
+                    &slice,
+                    frame.windows(),
+                    group,
+                    self.bytes_max(range.len()),
+                    &mut |index, samples| {
+                        let values = (self.sample)(&group[index].labels, Stretch::from_samples(samples))?;
+                        let series = &mut all[index];
+                        series.floats[range.clone()].copy_from_slice(&values.floats[range.clone()]);
+                        if let Some(histograms) = values.histograms.get(range.clone()) {
+                            let added = count - series.histograms.len() + size_of_histograms(histograms);
+                            held.grow(Size { samples: added, bytes: 0 })?;
+                            series.histograms.resize(count, None);
+                            series.histograms[range.clone()].clone_from_slice(histograms);
+                        }
+                        Ok(())
+                    },
+                )?;
                 (first, steps) = if is_read { (range.end, steps) } else { (first, range.len().div_ceil(2)) };
             }
             // `take` charges the histograms of a row itself.
@@ -113,10 +119,11 @@ impl QueryWatch for CappedWatch<'_> {
 
 impl Evaluator<'_> {
     /// Passes the index and the samples of each series to `each`. Stops and returns false where the source needs more
-    /// than `bytes_max`.
+    /// than `bytes_max`. With `windows`, samples that none of those needs may be missing.
     pub(super) fn read(
         &self,
         selection: &SeriesSelection,
+        windows: Option<StepWindows>,
         series: &[FoundSeries],
         bytes_max: usize,
         each: &mut dyn FnMut(usize, &Samples) -> Result<(), PromqlError>,
@@ -125,13 +132,17 @@ impl Evaluator<'_> {
         let bytes_max = signed(bytes_max);
         let capped = CappedWatch { watch, bytes_max, held: AtomicIsize::new(0), is_full: AtomicBool::new(false) };
         let mut failure = None;
-        let outcome = self.engine.source.read(selection, series, &capped, &mut |index, samples| {
+        let take: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError> = &mut |index, samples| {
             self.meter.read(samples.values.len());
             each(index, samples).map_err(|error| {
                 failure = Some(error);
                 SeriesError::Stopped(String::new())
             })
-        });
+        };
+        let outcome = match windows {
+            Some(windows) => self.engine.source.read_steps(selection, windows, series, &capped, take),
+            None => self.engine.source.read(selection, series, &capped, take),
+        };
         if let Some(failure) = failure {
             return Err(failure);
         }

@@ -50,7 +50,7 @@ pub(super) fn slope(samples: Stretch<'_>, frame: &Frame) -> Vec<f64> {
 
 /// The value `ahead` seconds after each step.
 pub(super) fn prediction(samples: Stretch<'_>, frame: &Frame, ahead: &Numbers) -> Vec<f64> {
-    let first_ms = samples.times_ms.first().copied().unwrap_or(0);
+    let first_ms = frame.first_ms();
     lines(samples, frame, |line, window| {
         line.at(seconds(frame.grid.time(window.step) - first_ms) + ahead.at(window.step))
     })
@@ -59,7 +59,7 @@ pub(super) fn prediction(samples: Stretch<'_>, frame: &Frame, ahead: &Numbers) -
 fn lines(samples: Stretch<'_>, frame: &Frame, wanted: impl Fn(Line, Window) -> f64) -> Vec<f64> {
     let mut sliding = SlidingWindow::new();
     frame.map_windows(samples, |window| {
-        let line = sliding.over(window.low, window.high, |index| line_at(samples, index));
+        let line = sliding.over(window.low, window.high, |index| line_at(samples, index, frame.first_ms()));
         // One point has no direction.
         match line {
             Some(line) if window.high - window.low > 1 => wanted(line, window),
@@ -68,11 +68,11 @@ fn lines(samples: Stretch<'_>, frame: &Frame, wanted: impl Fn(Line, Window) -> f
     })
 }
 
-/// Builds the regression state of a single sample.
-fn line_at(samples: Stretch<'_>, index: usize) -> Line {
+/// Builds the regression state of a single sample. The origin of time must not depend on the samples, since a source may leave some out.
+fn line_at(samples: Stretch<'_>, index: usize, origin_ms: i64) -> Line {
     Line {
         count: 1.0,
-        time: seconds(samples.times_ms[index] - samples.times_ms[0]),
+        time: seconds(samples.times_ms[index] - origin_ms),
         value: samples.values[index],
         times_squared: 0.0,
         // 0, or NaN if the value is infinite: then there is no line.

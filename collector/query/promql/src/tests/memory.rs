@@ -2,7 +2,7 @@
 
 use crate::{Alone, Engine, PromqlError, Query, QueryOutput, Settings, Steps};
 use model::{Bucket, BucketLayout, NativeHistogram, ResetHint, Sample, SampleValue};
-use model::{FoundSeries, LabelSet, QueryWatch, Samples, SeriesError, SeriesSelection, SeriesSource};
+use model::{FoundSeries, LabelSet, QueryWatch, Samples, SeriesError, SeriesSelection, SeriesSource, StepWindows};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -108,5 +108,27 @@ impl SeriesSource for Memory {
             each(index, &samples)?;
         }
         Ok(())
+    }
+
+    fn read_steps(
+        &self,
+        selection: &SeriesSelection,
+        windows: StepWindows,
+        series: &[FoundSeries],
+        watch: &dyn QueryWatch,
+        each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
+    ) -> Result<(), SeriesError> {
+        // It leaves out all that it may, so each range query of these tests proves that the engine needs no more.
+        self.read(selection, series, watch, &mut |index, all| {
+            let mut samples = Samples::default();
+            for (position, sample) in all.iter().enumerate() {
+                let until_end_ms = (windows.end_ms - sample.time_ms).rem_euclid(windows.step_ms);
+                let is_newest = all.times_ms.get(position + 1).is_none_or(|next| *next > sample.time_ms + until_end_ms);
+                if until_end_ms < windows.length_ms && (is_newest || !windows.needs_only_newest) {
+                    samples.push_sample(sample);
+                }
+            }
+            each(index, &samples)
+        })
     }
 }

@@ -1,8 +1,8 @@
 //! The [verdict](crate::scalar) of a condition on a field that has many values.
 
 use super::{NESTED, NONE, STR, Translator, has_attribute};
-use crate::body_field::{IS_COMPLEX, SCALAR, path_token};
-use crate::scalar::{Scalar, operator};
+use crate::body_field::{IS_COMPLEX, IS_DIGITS, SCALAR, path_token};
+use crate::scalar::{Scalar, number_verdict, operator};
 use crate::statement::bind;
 use crate::words::is_respelled_number;
 use model::{AttributeScope, Field, Filter, Literal, RecordField, Signal, TextTarget, ValueKind, path};
@@ -34,14 +34,7 @@ impl Translator<'_> {
             Field::Body if is_anywhere(filter) => self.anywhere(filter),
             Field::Body | Field::Record(RecordField::Name) => self.in_body(filter),
             Field::Record(RecordField::Message) => self.in_message(filter),
-            Field::BodyPath(path) if is_log => {
-                let token = path_token(path.as_str(), &mut self.parameters)?;
-                let verdict = match filter {
-                    Filter::Exists(_) => "if(token = '?', NULL, 1)".to_owned(),
-                    _ => format!("if({IS_COMPLEX}, NULL, {})", SCALAR.verdict(filter, &mut self.parameters)?),
-                };
-                Some(bind("token", &token, &format!("if(empty(token), 0, {verdict})")))
-            }
+            Field::BodyPath(path) if is_log => self.at_body_path(path.as_str(), filter),
             Field::Attribute(key) => {
                 let of_stream = self.for_streams(filter).unwrap_or_else(|| "NULL".to_owned());
                 self.in_attribute(key, filter, &of_stream)
@@ -76,6 +69,20 @@ impl Translator<'_> {
             is_scalar: format!("(countEqual(mapKeys(attributes), {key}) = 1 AND {kind} BETWEEN {STR} AND {DOUBLE})"),
             is_absent: format!("NOT hasAny(mapKeys(attributes), {related})"),
         }
+    }
+
+    fn at_body_path(&mut self, path: &str, filter: &Filter) -> Option<String> {
+        let token = path_token(path, &mut self.parameters)?;
+        let if_present = match filter {
+            Filter::Exists(_) => "if(token = '?', NULL, 1)".to_owned(),
+            _ => format!("if({IS_COMPLEX}, NULL, {})", SCALAR.verdict(filter, &mut self.parameters)?),
+        };
+        let mut verdict = format!("if(empty(token), 0, {if_present})");
+        // Most numbers are plain, and need none of the other checks.
+        if let Some(of_number) = number_verdict("toFloat64OrZero(token)", filter, &mut self.parameters) {
+            verdict = format!("if({IS_DIGITS}, {of_number}, {verdict})");
+        }
+        Some(bind("token", &token, &verdict))
     }
 
     fn in_attribute(&mut self, key: &str, filter: &Filter, if_absent: &str) -> Option<String> {

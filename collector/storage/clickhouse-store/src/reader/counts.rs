@@ -298,11 +298,8 @@ pub(super) fn bucket_start(nanos: &str) -> String {
     // to 4, or 5 to 9. These are the buckets of the embedded store, so both give the same percentiles.
     let decades = Vec::from_iter((3..=18).map(|exponent| 10_i64.pow(exponent).to_string())).join(", ");
     let nanos = format!("greatest({nanos}, 0)");
-    let unit = "unit";
-    format!(
-        "{nanos} - {nanos} % ((intDiv(roundDown({nanos}, CAST([100, {decades}], 'Array(Int64)')), 100) AS {unit}) \
-         * multiIf({nanos} < 200 * {unit}, 1, {nanos} < 500 * {unit}, 2, 5))"
-    )
+    let unit = format!("intDiv(roundDown({nanos}, CAST([100, {decades}], 'Array(Int64)')), 100)");
+    format!("{nanos} - {nanos} % ({unit} * multiIf({nanos} < 200 * {unit}, 1, {nanos} < 500 * {unit}, 2, 5))")
 }
 
 fn read_group(row: &mut RowReader<'_>) -> Option<CountedGroup> {

@@ -67,13 +67,44 @@ impl MemberRole {
 
     /// The SQL for a span's `family`, and for the span as a `member`.
     pub(super) fn columns(&self) -> String {
-        format!(
-            "{} AS family, (toUnixTimestamp64Nano(time), {}, greatest(duration, 0), toUInt8({})) AS member",
-            self.key,
-            member_id(&self.position),
-            self.is_proxy
-        )
+        format!("{} AS family, {}", self.key, member_column(&self.position, &self.is_proxy))
     }
+
+    /// Gives a span a row for each of its roles, so that the table is read once for all of them.
+    pub(super) fn joined() -> JoinedRoles {
+        let [parent, child, linked] = MemberRole::all();
+        let keys = format!("arrayConcat([{}, {}], links)", parent.key, child.key);
+        let position = by_role([&parent.position, &child.position, &linked.position]);
+        let is_proxy = by_role([&parent.is_proxy, &child.is_proxy, &linked.is_proxy]);
+        JoinedRoles {
+            clause: format!("ARRAY JOIN {keys} AS family, arrayEnumerate({keys}) AS role_number"),
+            member: member_column(&position, &is_proxy),
+            has_role: by_role([&has(parent.bit), &has(child.bit), &has(linked.bit)]),
+        }
+    }
+}
+
+/// The SQL of [`MemberRole::joined`].
+pub(super) struct JoinedRoles {
+    /// Follows the table. It defines `family`, and `role_number`, which is 1 for a parent.
+    pub(super) clause: String,
+    /// Defines `member`.
+    pub(super) member: String,
+    /// The condition for the rows that count.
+    pub(super) has_role: String,
+}
+
+/// Chooses between the SQL for a parent, a child and a linked span.
+fn by_role(choices: [&str; 3]) -> String {
+    let [parent, child, linked] = choices;
+    format!("multiIf(role_number = 1, {parent}, role_number = 2, {child}, {linked})")
+}
+
+fn member_column(position: &str, is_proxy: &str) -> String {
+    format!(
+        "(toUnixTimestamp64Nano(time), {}, greatest(duration, 0), toUInt8({is_proxy})) AS member",
+        member_id(position)
+    )
 }
 
 /// The classes of the counted groups.

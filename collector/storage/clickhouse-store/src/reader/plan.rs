@@ -9,7 +9,7 @@
 
 use super::rollups::CountSources;
 use crate::body_field::{DOUBT, label_token, path_token};
-use crate::condition::{Bound, NONE, Translator, all_of, filter_fields};
+use crate::condition::{Bound, NONE, Translator, all_of, attributes_for, filter_fields};
 use crate::literals::with_equal_literals;
 use crate::statement::Parameters;
 use model::{AttributeScope, Field, Filter, RecordField, Signal, ValueKind};
@@ -92,7 +92,7 @@ impl Plan {
                 }
             }
         }
-        self.attributes = (!keys.is_empty()).then(|| translator.attributes_for(&keys));
+        self.attributes = (!keys.is_empty()).then(|| attributes_for(&keys, &mut translator.parameters));
         Some(())
     }
 
@@ -193,7 +193,7 @@ fn has_few_values(condition: &Filter) -> bool {
         || filter_fields(condition).into_iter().all(|field| attribute_key(field).is_none())
 }
 
-fn attribute_key(field: &Field) -> Option<&str> {
+pub(super) fn attribute_key(field: &Field) -> Option<&str> {
     if let Field::Attribute(key) | Field::Scoped(AttributeScope::Record, key) = field { Some(key) } else { None }
 }
 

@@ -3,6 +3,7 @@
 //! Start at `Records::select`, then at `Pages::page`.
 
 use super::open_response::{OpenResponse, PageRows};
+use super::projection::Projection;
 use super::streams::RangeStreams;
 use super::{ClickHouseStore, View, covering};
 use crate::client::Shards;
@@ -11,11 +12,10 @@ use crate::condition::{Bound, Translator, all_of, any_of};
 use crate::limits::LOOKUP_BYTES_MAX;
 use crate::row_binary::RowReader;
 use crate::rows::{Row, build_batches};
-use crate::schema::read_columns;
 use crate::statement::{Parameters, Statement};
 use basics::{TenantId, Timestamp};
 use engine::ExternalDeleteError;
-use model::{CollectorId, Filter, Signal, Stream, TimeRange};
+use model::{CollectorId, Field, Filter, Signal, Stream, TimeRange};
 use parking_lot::Mutex;
 use record_store::{
     ExternalPages, ExternalRecords, ExternalStore, FetchError, FetchWatch, Grouping, Longest, Page, PageRequest,
@@ -51,6 +51,7 @@ pub(super) struct Pages {
     pub(super) starts: TimeRange,
     /// All visible matches that began in this range are selected; `None` after a further condition.
     pub(super) whole_range: Option<TimeRange>,
+    projection: Projection,
     response: Arc<Mutex<OpenResponse>>,
 }
 
@@ -122,6 +123,7 @@ impl ExternalRecords for Records {
             parameters,
             starts,
             whole_range: None,
+            projection: Projection::default(),
             response: Arc::default(),
         };
         // The SQL may select too much, because the scan tests each fetched record again.
@@ -219,6 +221,11 @@ impl ExternalPages for Pages {
         // A page that was ended by either limit may have a successor. Only a shorter one proves that no record is left.
         let may_follow = !is_whole || rows.len() == request.records_max;
         Ok(Page { batches, next: may_follow.then(|| oldest.position()) })
+    }
+
+    fn keep_fields(&self, fields: &[Field]) -> Box<dyn ExternalPages> {
+        let projection = Projection::new(self.records.signal, &self.filter, fields);
+        Box::new(Pages { projection, response: Arc::default(), ..self.clone() })
     }
 
     fn count(
@@ -323,7 +330,7 @@ impl Pages {
         });
         let sql = format!(
             "SELECT {} FROM {} WHERE {}",
-            Vec::from_iter(read_columns(self.records.signal).map(|(name, ..)| name)).join(", "),
+            self.projection.columns(self.records.signal, &mut parameters),
             self.records.table(),
             all_of([self.condition.clone()].into_iter().chain(is_before)),
         );

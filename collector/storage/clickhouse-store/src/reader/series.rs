@@ -19,7 +19,7 @@ use crate::statement::{Parameters, Statement};
 use basics::{TenantId, Timestamp};
 use engine::ExternalDeleteError;
 use engine::series::RowKinds;
-use metric_store::{ExternalSeries, ExternalSeriesStore, FetchedSeries, SeriesFetchError};
+use metric_store::{ExternalSeries, ExternalSeriesStore, FetchedSeries, SeriesFetchError, WantedRows};
 use model::{
     CollectorId, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QueryWatch, SeriesError, SeriesSelection, Telemetry,
     TimeRange,
@@ -121,15 +121,15 @@ impl ExternalSeries for Series {
     fn read(
         &self,
         series: &[LabelSet],
-        first_ms: i64,
-        last_ms: i64,
-        kinds: RowKinds,
+        wanted: WantedRows,
         watch: &dyn QueryWatch,
     ) -> Result<Vec<FetchedSeries>, SeriesFetchError> {
+        let WantedRows { first_ms, last_ms, kinds, windows } = wanted;
+        let windows = windows.filter(samples::is_worth_thinning);
         let Some((runs, range)) = self.runs_within(first_ms, last_ms) else {
             return Ok(vec![FetchedSeries::default(); series.len()]);
         };
-        self.read_samples(series, &SampleScope { runs, range, kinds }, watch).map(|first| vec![first])
+        self.read_samples(series, &SampleScope { runs, range, kinds, windows }, watch).map(|first| vec![first])
     }
 
     fn delete(&self, series: &BTreeSet<LabelSet>, first_ms: i64, last_ms: i64) -> Result<(), ExternalDeleteError> {

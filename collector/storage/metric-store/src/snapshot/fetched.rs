@@ -1,19 +1,15 @@
 //! Fetches the series of a database many at a time, for a reader that asks for one after another.
 
 use super::{SeriesSnapshot, signed};
-use crate::external::FetchedSeries;
+use crate::external::{FetchedSeries, WantedRows};
 use crate::open_samples::exemplar_bytes;
-use engine::series::RowKinds;
 use model::{LabelSet, QueryWatch, SeriesError};
 use std::sync::Arc;
 
 /// The memory of a sample in its lists.
 const SAMPLE_BYTES: usize = 32;
-/// A series is read in its own range, and in up to two others for its corrections.
-const WINDOWS_MAX: usize = 3;
-
-/// What is wanted of a series: a range of milliseconds, and kinds of rows.
-type FetchScope = ((i64, i64), RowKinds);
+/// A series is read for the steps of its range. Its corrections need all of that range, and up to two others.
+const WINDOWS_MAX: usize = 4;
 
 /// The series that were fetched last.
 #[derive(Default)]
@@ -22,7 +18,7 @@ pub(super) struct FetchCache(Vec<Window>);
 /// Consecutive series of a list.
 struct Window {
     list: Arc<[LabelSet]>,
-    wanted: FetchScope,
+    wanted: WantedRows,
     first: usize,
     series: Vec<FetchedSeries>,
     bytes: usize,
@@ -35,7 +31,7 @@ impl FetchCache {
         snapshot: &SeriesSnapshot,
         list: &Arc<[LabelSet]>,
         index: usize,
-        wanted: FetchScope,
+        wanted: WantedRows,
         watch: &dyn QueryWatch,
     ) -> Result<&FetchedSeries, SeriesError> {
         let known = self.0.iter().position(|window| Arc::ptr_eq(&window.list, list) && window.wanted == wanted);
@@ -46,9 +42,7 @@ impl FetchCache {
             }
             stale => {
                 watch.holds(-signed(stale.map_or(0, |window| window.bytes)))?;
-                let ((first_ms, last_ms), kinds) = wanted;
-                let mut series =
-                    snapshot.ask(|external| external.read(&list[index..], first_ms, last_ms, kinds, watch))?;
+                let mut series = snapshot.ask(|external| external.read(&list[index..], wanted, watch))?;
                 // The read has failed. Further reads would only wait for more failures, so the remaining series stay empty.
                 if series.is_empty() {
                     series.resize(list.len() - index, FetchedSeries::default());

@@ -7,16 +7,17 @@ use super::corrections::{corrected, correction, first_correction, is_of_counter}
 use super::fetched::FetchCache;
 use super::series_table::SeriesTable;
 use super::{SeriesSnapshot, Sources, SourcesByLabels, compare, late_deltas, signed};
-use crate::external::FetchedSeries;
+use crate::external::{FetchedSeries, WantedRows};
 use crate::limits::{CORRECTIONS_AHEAD_MS, SAMPLES_AT_ONCE, TOTAL_BEHIND_MS};
 use crate::open_samples::exemplar_bytes;
 use engine::PartError;
 use engine::series::{RowKinds, RowReader, put_in_order, thin_exemplars};
 use model::{
     BucketLayout, Exemplar, FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QueryWatch, Samples,
-    SeriesError, SeriesSelection,
+    SeriesError, SeriesSelection, StepWindows,
 };
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 
 /// The memory of a sample in the lists of [`Samples`], which may be half empty and are copied to be sorted.
 const LISTED_BYTES: usize = 96;
@@ -41,6 +42,7 @@ impl SeriesSnapshot {
     pub(super) fn read_samples(
         &self,
         selection: &SeriesSelection,
+        windows: Option<StepWindows>,
         series: &[FoundSeries],
         watch: &dyn QueryWatch,
         each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
@@ -50,7 +52,8 @@ impl SeriesSnapshot {
         let mut worked = 0;
         for (number, found) in series.iter().enumerate() {
             let sources = usize::try_from(found.position).ok().and_then(|index| self.found.read().get(index).cloned());
-            reading.samples(&sources.expect("series are read from the snapshot that found them"), &mut samples)?;
+            let sources = sources.expect("series are read from the snapshot that found them");
+            reading.samples_of_steps(&sources, windows, &mut samples)?;
             reading.correct(&found.labels, &mut samples)?;
             worked += samples.times_ms.len();
             if worked >= SAMPLES_AT_ONCE {
@@ -76,7 +79,7 @@ impl SeriesSnapshot {
         let mut reading = Reading::new(self, selection, watch);
         for (labels, sources) in table.labels.iter().zip(&table.sources) {
             let mut stored = FetchedSeries::default();
-            reading.samples(sources, &mut stored.samples)?;
+            reading.samples(sources, None, &mut stored.samples)?;
             each(labels, &stored)?;
             watch.holds(-signed(std::mem::take(&mut reading.series_bytes)))?;
         }
@@ -140,7 +143,33 @@ impl<'a> Reading<'a> {
         }
     }
 
-    fn samples(&mut self, sources: &Sources, samples: &mut Samples) -> Result<(), SeriesError> {
+    /// Like [`Reading::samples`], but reads all samples if corrections need them.
+    fn samples_of_steps(
+        &mut self,
+        sources: &Sources,
+        windows: Option<StepWindows>,
+        samples: &mut Samples,
+    ) -> Result<(), SeriesError> {
+        if windows.is_none() || sources.external.is_none() || self.snapshot.has_corrections.load(Relaxed) {
+            return self.samples(sources, None, samples);
+        }
+        self.samples(sources, windows, samples)?;
+        // A correction changes the samples around it, including those between the windows. Late deltas are read again in any case.
+        if first_correction(samples).is_none_or(late_deltas::is_of_delta) {
+            return Ok(());
+        }
+        self.snapshot.has_corrections.store(true, Relaxed);
+        samples.clear();
+        self.samples(sources, None, samples)
+    }
+
+    /// With `windows`, a database may leave out floats that none of them needs.
+    fn samples(
+        &mut self,
+        sources: &Sources,
+        windows: Option<StepWindows>,
+        samples: &mut Samples,
+    ) -> Result<(), SeriesError> {
         let range = self.range;
         let watch = self.watch;
         for &(part, group, row) in &sources.rows {
@@ -151,7 +180,8 @@ impl<'a> Reading<'a> {
             self.series_bytes += charge(samples, before, watch)?;
         }
         if let Some((list, index)) = &sources.external {
-            let fetched = self.fetched.get(self.snapshot, list, *index, (range, RowKinds::SAMPLES), watch)?;
+            let wanted = WantedRows { first_ms: range.0, last_ms: range.1, kinds: RowKinds::SAMPLES, windows };
+            let fetched = self.fetched.get(self.snapshot, list, *index, wanted, watch)?;
             for sample in fetched.samples.iter() {
                 samples.push_sample(sample);
             }
@@ -214,7 +244,7 @@ impl<'a> Reading<'a> {
         let Some(sources) = all.get(labels) else { return Ok(Samples::default()) };
         let previous_range = std::mem::replace(&mut self.range, range);
         let mut samples = Samples::default();
-        let read = self.samples(sources, &mut samples);
+        let read = self.samples(sources, None, &mut samples);
         self.range = previous_range;
         read.map(|()| samples)
     }
@@ -232,9 +262,8 @@ impl<'a> Reading<'a> {
             bytes += more;
         }
         if let Some((list, index)) = &sources.external {
-            exemplars.extend_from_slice(
-                &self.fetched.get(self.snapshot, list, *index, (range, RowKinds::EXEMPLARS), self.watch)?.exemplars,
-            );
+            let wanted = WantedRows { first_ms: range.0, last_ms: range.1, kinds: RowKinds::EXEMPLARS, windows: None };
+            exemplars.extend_from_slice(&self.fetched.get(self.snapshot, list, *index, wanted, self.watch)?.exemplars);
         }
         exemplars.extend(sources.open.iter().flat_map(|open| open.exemplars(range)).cloned());
         thin_exemplars(&mut exemplars);

@@ -10,7 +10,7 @@ use live_series::FamilyView;
 use metric_store::ClassicView;
 use model::{
     Environment, FoundSeries, LabelMatcher, LabelTest, NAME_LABEL, QueryWatch, Samples, SeriesError,
-    SeriesOfEnvironment, SeriesSelection, SeriesSource,
+    SeriesOfEnvironment, SeriesSelection, SeriesSource, StepWindows,
 };
 use regex::Regex;
 
@@ -107,6 +107,17 @@ impl SeriesSource for NamedSeries<'_> {
         each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
     ) -> Result<(), SeriesError> {
         self.series.read(selection, series, watch, each)
+    }
+
+    fn read_steps(
+        &self,
+        selection: &SeriesSelection,
+        windows: StepWindows,
+        series: &[FoundSeries],
+        watch: &dyn QueryWatch,
+        each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
+    ) -> Result<(), SeriesError> {
+        self.series.read_steps(selection, windows, series, watch, each)
     }
 }
 

@@ -12,8 +12,8 @@ use crate::commits::Run;
 use crate::condition::{Streams, all_of, any_of};
 use crate::error::ClickHouseError;
 use crate::limits::{
-    ATTRIBUTE_KEYS_MAX, LOOKUP_BYTES_MAX, RECHECK_INTERVAL, ROLLUP_DELAY, ROLLUP_TIMEOUT, STEP_AGE_MAX, STEP_PAUSE,
-    STEP_RECORDS,
+    ATTRIBUTE_KEYS_MAX, LOOKUP_BYTES_MAX, RECHECK_INTERVAL, ROLLUP_DELAY, ROLLUP_TIMEOUT, SINGLE_THREAD_RECORDS_MAX,
+    SORTED_DURATION_BYTES, STEP_AGE_MAX, STEP_PAUSE, STEP_RECORDS,
 };
 use crate::row_binary::RowReader;
 use crate::statement::{Parameters, Statement};
@@ -178,23 +178,26 @@ impl RollupBuilder {
             condition: String::new(),
             parameters: Parameters::default(),
             streams: Streams::new(),
+            sorts_durations: record_count(&plan.minutes) <= view.client().query_memory_bytes() / SORTED_DURATION_BYTES,
         };
         // An hour that the previous step has begun may be complete without further records.
         let mut hours = BTreeSet::new();
         if !previous.until.is_multiple_of(HOUR_MINUTES) {
             hours.insert(previous.until / HOUR_MINUTES);
         }
+        // Each thread has groups of its own, which must then be merged. So only a large step gets several.
+        let threads_max = (record_count(&plan.minutes) <= SINGLE_THREAD_RECORDS_MAX).then_some(1);
         for minutes in plan.portions() {
             step.select(&minutes, previous, watch)?;
             let Some(with_records) = step.summarize(&mut state, watch)? else { continue };
             hours.extend(with_records);
             for statement in step.by_minute(&state) {
-                view.watched(view.client().execute_long(&statement, ROLLUP_TIMEOUT), watch)??;
+                view.watched(view.client().execute_long(&statement, ROLLUP_TIMEOUT, threads_max), watch)??;
             }
         }
         for hour in hours.range(..plan.until / HOUR_MINUTES) {
             view.watched(
-                view.client().execute_long(&step.by_hour(hour * HOUR_MINUTES, previous), ROLLUP_TIMEOUT),
+                view.client().execute_long(&step.by_hour(hour * HOUR_MINUTES, previous), ROLLUP_TIMEOUT, threads_max),
                 watch,
             )??;
         }

@@ -8,7 +8,9 @@
 //! another call that had a successful answer gets no further child.
 
 use super::super::counts::bucket_start;
-use super::super::families::{ANSWERED_MASK, DURATIONS, EACH_DURATION, MemberRole, counted, has, key, member_id};
+use super::super::families::{
+    ANSWERED_MASK, DURATIONS, EACH_DURATION, JoinedRoles, MemberRole, counted, has, key, member_id,
+};
 use super::super::records::Pages;
 use super::RolledUp;
 use super::days::{MINUTE, MINUTE_NANOS};
@@ -108,32 +110,29 @@ impl Step<'_> {
         let group = self.stream_group(Rollup::Calls, parameters);
         let table = self.view.client().local_table("spans");
         let ends_in_minute = format!("duration < {MINUTE_NANOS} - toUnixTimestamp64Nano(time) % {MINUTE_NANOS}");
-        let mut members = Vec::new();
-        for member in MemberRole::all() {
-            // A message may get more consumers, and a failed or running call more attempts.
-            let is_parent = member.bit == role::PARENT;
-            let stays_open = if is_parent {
-                format!("{} OR NOT ({ends_in_minute})", has(role::SENDER))
-            } else {
-                format!("status = {} OR {}", SpanStatus::Error.number(), has(role::LINKED))
-            };
-            members.push(format!(
-                "SELECT {}, {MINUTE} AS minute, {RETENTION} AS retention, materialize({group}) AS stream_group, stream, sender, roles, expires, \
-                 materialize({is_parent}) AS is_parent, {} AS awaits, {stays_open} AS stays_open FROM {table} WHERE {} AND {}",
-                member.columns(),
-                awaits_callee(),
-                self.condition,
-                has(member.bit)
-            ));
-        }
+        // A message may get more consumers, and a failed or running call more attempts.
+        let stays_open = format!(
+            "if(is_parent, {} OR NOT ({ends_in_minute}), status = {} OR {})",
+            has(role::SENDER),
+            SpanStatus::Error.number(),
+            has(role::LINKED)
+        );
+        let JoinedRoles { clause, member, has_role } = MemberRole::joined();
+        let members = format!(
+            "SELECT family, {member}, {MINUTE} AS minute, {RETENTION} AS retention, materialize({group}) AS stream_group, stream, sender, \
+             roles, expires, role_number = 1 AS is_parent, {} AS awaits, {stays_open} AS stays_open FROM {table} {clause} \
+             WHERE {} AND {} AND {has_role}",
+            awaits_callee(),
+            self.condition,
+            has(role::PARENT | role::CHILD | role::LINKED)
+        );
         let is_proxy = has(role::PROXY);
         // The outbound span of a sidecar does not answer its inbound one.
         format!(
             "SELECT family, minute, retention, stream_group, any(stream) AS family_stream, max(expires) AS family_expires, \
              groupArray(member) AS members, max(is_parent AND awaits) AS has_call, \
              toUInt8(if(has_call, NOT max(stays_open) AND (max(NOT is_parent AND NOT ({is_proxy})) OR min(sender) != max(sender)), \
-             max(is_parent))) AS is_closed FROM ({}) GROUP BY family, minute, retention, stream_group HAVING has_call OR NOT min(is_parent)",
-            members.join(" UNION ALL ")
+             max(is_parent))) AS is_closed FROM ({members}) GROUP BY family, minute, retention, stream_group HAVING has_call OR NOT min(is_parent)"
         )
     }
 }

@@ -43,6 +43,8 @@ pub(super) struct Step<'a> {
     pub(super) parameters: Parameters,
     /// Their streams, up to the limit of a list.
     pub(super) streams: Streams,
+    /// Whether all their durations fit into the memory of a statement.
+    pub(super) sorts_durations: bool,
 }
 
 impl Step<'_> {
@@ -159,9 +161,43 @@ impl Step<'_> {
         }
         rows += &format!(" GROUP BY {MINUTE}");
         rows.extend(keys.iter().map(|(name, _)| format!(", new_{name}")));
-        let measures = measures(rollup);
+        let measures = self.measures(rollup);
         let values = Vec::from_iter(keys.iter().chain(&measures).map(|(name, sql)| (*name, sql.as_str())));
         self.insert(1, &values, &rows, parameters)
+    }
+
+    /// The other columns of a rollup's rows, each with its SQL.
+    fn measures(&self, rollup: Rollup) -> Vec<(&'static str, String)> {
+        let mut all = vec![
+            ("rollup_name", format!("'{}'", rollup.name())),
+            ("time", "min(time)".to_owned()),
+            ("expires", "max(expires)".to_owned()),
+            ("stream", "any(stream)".to_owned()),
+            ("last_nanos", format!("max({NANOS})")),
+            ("record_count", "count()".to_owned()),
+        ];
+        let durations = [
+            ("buckets", self.count_durations("bucket_keys", bucket_start)),
+            ("duration_sum", "sum(toInt128(duration))".to_owned()),
+        ];
+        match rollup {
+            Rollup::Patterns => all.push(("newest", NEWEST.to_owned())),
+            Rollup::Operations => {
+                all.extend(durations);
+                all.extend([("steps", self.count_durations("step_keys", step_start)), ("example", example())]);
+            }
+            Rollup::Statements => {
+                all.extend(durations);
+                all.push(("slowest_span", format!("max((duration, {NANOS}, trace_id))")));
+            }
+            Rollup::Streams | Rollup::Calls | Rollup::OpenCalls | Rollup::Parents => {}
+        }
+        all
+    }
+
+    /// The SQL for a map from the keys of a group's durations to their numbers of spans. `alias` must be unique in the statement.
+    fn count_durations(&self, alias: &str, key: fn(&str) -> String) -> String {
+        if self.sorts_durations { count_sorted(alias, &key("nanos")) } else { counts_by(&key("duration")) }
     }
 
     fn list_traces(&self) -> Statement {
@@ -188,29 +224,14 @@ fn kept_attributes(rollup: Rollup, parameters: &mut Parameters) -> [(&'static st
     [("attributes", format!("mapFromArrays(({kept} AS kept).1, kept.2)")), ("attribute_kinds", "kept.3".to_owned())]
 }
 
-/// The other columns of a rollup's rows, each with its SQL.
-fn measures(rollup: Rollup) -> Vec<(&'static str, String)> {
-    let mut all = vec![
-        ("rollup_name", format!("'{}'", rollup.name())),
-        ("time", "min(time)".to_owned()),
-        ("expires", "max(expires)".to_owned()),
-        ("stream", "any(stream)".to_owned()),
-        ("last_nanos", format!("max({NANOS})")),
-        ("record_count", "count()".to_owned()),
-    ];
-    let durations =
-        [("buckets", counts_by(&bucket_start("duration"))), ("duration_sum", "sum(toInt128(duration))".to_owned())];
-    match rollup {
-        Rollup::Patterns => all.push(("newest", NEWEST.to_owned())),
-        Rollup::Operations => {
-            all.extend(durations);
-            all.extend([("steps", counts_by(&step_start("duration"))), ("example", example())]);
-        }
-        Rollup::Statements => {
-            all.extend(durations);
-            all.push(("slowest_span", format!("max((duration, {NANOS}, trace_id))")));
-        }
-        Rollup::Streams | Rollup::Calls | Rollup::OpenCalls | Rollup::Parents => {}
-    }
-    all
+/// Sorts the durations of a group, and measures the runs of equal keys. `key` is a function of `nanos` that is never negative and never falls.
+///
+/// The groups of a minute have few spans for each key, and `sumMap` then takes several times as long.
+fn count_sorted(alias: &str, key: &str) -> String {
+    let keys = format!("arrayMap(nanos -> toInt64({key}), arraySort(groupArray(duration))) AS {alias}");
+    let next_keys = format!("arrayShiftLeft({alias}, 1, toInt64(-1))");
+    let ends =
+        format!("arrayFilter((number, own, next) -> own != next, arrayEnumerate({alias}), {alias}, {next_keys})");
+    let lengths = format!("arrayPopFront(arrayDifference(arrayPushFront({ends}, toUInt32(0))))");
+    format!("mapFromArrays(arrayCompact({keys}), CAST({lengths}, 'Array(UInt64)'))")
 }

@@ -2,6 +2,8 @@
 //!
 //! PromQL takes series in the order of their labels, but the table has them in the order of their hashes. So even a few hundred series
 //! touch nearly every granule of their metric, and a statement for each such batch would read the metric many times.
+//!
+//! For the long steps of a long range, ClickHouse leaves out the floats that no step looks at.
 
 use super::{Series, StopWatcher, series_error};
 use crate::client::{Rows, Shards};
@@ -9,7 +11,7 @@ use crate::commits::CommittedRun;
 use crate::error::ClickHouseError;
 use crate::limits::{
     LOAD_BYTES_MAX, LOADS_BYTES_MAX, PORTION_BYTES, SAMPLES_PER_LOAD, SERIES_BYTES_MAX, SERIES_PER_LOAD_MAX,
-    SERIES_TIMEOUT, WATCH_INTERVAL,
+    SERIES_TIMEOUT, THINNED_STEP_MS_MIN, WATCH_INTERVAL,
 };
 use crate::row_binary::{RowReader, RowWriter};
 use crate::sample_detail::{read_histogram, read_labels};
@@ -18,11 +20,16 @@ use crate::statement::{Parameters, Statement};
 use bytes::Bytes;
 use engine::series::RowKinds;
 use metric_store::{FetchedSeries, SeriesFetchError};
-use model::{Exemplar, LabelSet, NAME_LABEL, QueryWatch, Sample, SampleValue, TimeRange};
+use model::{Exemplar, LabelSet, NAME_LABEL, QueryWatch, Sample, SampleValue, StepWindows, TimeRange};
 use record_store::{FetchError, FetchWatch};
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use zstd::bulk::Compressor;
+
+/// The SQL for what [`read_row`] reads. The later of two samples is the greater.
+const SAMPLE: &str = "(time, sequence, kind, start, value, detail)";
+/// The interval between samples that the size of a statement is planned for.
+const USUAL_INTERVAL_MS: u64 = 15_000;
 
 /// Which rows of a series are wanted.
 pub(super) struct SampleScope {
@@ -30,6 +37,7 @@ pub(super) struct SampleScope {
     /// In milliseconds.
     pub(super) range: TimeRange,
     pub(super) kinds: RowKinds,
+    pub(super) windows: Option<StepWindows>,
 }
 
 /// The series that one statement has returned, by their ids.
@@ -37,7 +45,9 @@ pub(super) struct SampleScope {
 pub(super) struct Load {
     range: TimeRange,
     kinds: RowKinds,
+    windows: Option<StepWindows>,
     series: HashMap<u64, PackedSeries>,
+    has_only_floats: bool,
     bytes: u64,
 }
 
@@ -76,7 +86,9 @@ impl Series {
         let load = if let Some(index) = loads.iter().rposition(|load| load.has(id, scope)) {
             loads.remove(index)
         } else {
-            let usual_samples = scope.range.end.0.abs_diff(scope.range.start.0) / 15_000 + 1;
+            // Histograms are never thinned, so a load grows only after one that had none.
+            let has_only_floats = loads.last().is_some_and(|last| last.is_for(scope) && last.has_only_floats);
+            let usual_samples = if has_only_floats { scope.thinned_samples() } else { scope.stored_samples() };
             let count = usize::try_from(SAMPLES_PER_LOAD / usual_samples).unwrap_or(0).clamp(1, SERIES_PER_LOAD_MAX);
             let ids = series.iter().take(count).map(series_id);
             let ids = Vec::from_iter(ids.take_while(|id| !loads.iter().any(|load| load.has(*id, scope))));
@@ -123,13 +135,19 @@ impl Series {
         let names = parameters.texts(BTreeSet::from_iter(series.iter().map(|labels| labels.get(NAME_LABEL))));
         let count = ids.len();
         let ids = parameters.long_list(ids.iter().copied());
-        // Separate lists would be cheaper, but that of a column with mostly zeros has its rows in another order.
-        let sql = format!(
-            "SELECT transform(series, {ids}, range(toUInt32({count})), toUInt32(0)) AS place, \
-             groupArray((time, sequence, kind, start, value, detail)) FROM {} \
-             WHERE {} AND name IN {names} AND series IN {ids} GROUP BY series ORDER BY place",
+        let rows = format!(
+            "FROM {} WHERE {} AND name IN {names} AND series IN {ids}",
             self.view.client().table("samples"),
             self.visible(&scope.runs, scope.range, scope.kinds, &mut parameters)
+        );
+        let (sample, rows) = match scope.windows {
+            Some(windows) => thinned(&rows, windows, &mut parameters),
+            None => (SAMPLE, rows),
+        };
+        // Separate lists would be cheaper, but that of a column with mostly zeros has its rows in another order.
+        let sql = format!(
+            "SELECT transform(series, {ids}, range(toUInt32({count})), toUInt32(0)) AS place, groupArray({sample}) \
+             {rows} GROUP BY series ORDER BY place"
         );
         Statement { sql, parameters }
     }
@@ -143,10 +161,12 @@ impl Series {
     ) -> Result<Load, FetchError> {
         let mut compressor = Compressor::new(1).expect("zstd has this level");
         let mut all = Vec::new();
+        let mut has_only_floats = true;
         let mut bytes = (2 * ids.len() * size_of::<PackedSeries>()) as u64;
         loop {
             let mut input = RowReader(&response.bytes);
             for (index, rows) in input.whole_rows(|row| Some((row.u32()? as usize, row.list(read_row)?))) {
+                has_only_floats &= rows.iter().all(|row| row.kind == FLOAT);
                 let packed = PackedSeries::new(rows, &mut compressor);
                 bytes += packed.bytes.len() as u64;
                 all.resize(index.min(ids.len()), PackedSeries::default());
@@ -167,13 +187,53 @@ impl Series {
             let more = self.view.client().read(rest, input.0.to_vec(), PORTION_BYTES.max(2 * left));
             response = self.view.watched(more, watch)?.map_err(|error| self.view.report_failure(&error))?;
         }
-        Ok(Load { range: scope.range, kinds: scope.kinds, series: ids.iter().copied().zip(all).collect(), bytes })
+        let series = ids.iter().copied().zip(all).collect();
+        Ok(Load { range: scope.range, kinds: scope.kinds, windows: scope.windows, series, has_only_floats, bytes })
     }
 }
 
+impl SampleScope {
+    /// About how many samples a series has; at least 1.
+    fn stored_samples(&self) -> u64 {
+        self.range.end.0.abs_diff(self.range.start.0) / USUAL_INTERVAL_MS + 1
+    }
+
+    /// About how many of those are returned if they are floats; at least 1.
+    fn thinned_samples(&self) -> u64 {
+        let Some(windows) = self.windows else { return self.stored_samples() };
+        let step_count = self.range.end.0.abs_diff(self.range.start.0) / windows.step_ms.unsigned_abs() + 1;
+        if windows.needs_only_newest {
+            return step_count;
+        }
+        step_count * (windows.length_ms.unsigned_abs() / USUAL_INTERVAL_MS + 1)
+    }
+}
+
+/// Whether windows usually leave out enough floats to pay for finding those.
+pub(super) fn is_worth_thinning(windows: &StepWindows) -> bool {
+    windows.length_ms < windows.step_ms || (windows.needs_only_newest && windows.step_ms >= THINNED_STEP_MS_MIN)
+}
+
+/// Leaves the floats that no window needs out of some `FROM` and `WHERE` clauses. Returns the SQL for a sample, and the new clauses.
+fn thinned(rows: &str, windows: StepWindows, parameters: &mut Parameters) -> (&'static str, String) {
+    let end = parameters.number("Int64", windows.end_ms);
+    let until_end = format!("toInt64(positiveModulo({end} - time, {}))", parameters.number("Int64", windows.step_ms));
+    let is_needed = format!("(kind != {FLOAT} OR {until_end} < {})", parameters.number("Int64", windows.length_ms));
+    if !windows.needs_only_newest {
+        return (SAMPLE, format!("{rows} AND {is_needed}"));
+    }
+    // The newest float of a window is also the newest one before the next end of any window. Other rows get a group each.
+    let keys = format!("kind, if(kind = {FLOAT}, time + {until_end}, time), if(kind = {FLOAT}, 0, sequence)");
+    ("newest", format!("FROM (SELECT series, max({SAMPLE}) AS newest {rows} AND {is_needed} GROUP BY series, {keys})"))
+}
+
 impl Load {
+    fn is_for(&self, scope: &SampleScope) -> bool {
+        self.range == scope.range && self.kinds == scope.kinds && self.windows == scope.windows
+    }
+
     fn has(&self, id: u64, scope: &SampleScope) -> bool {
-        self.range == scope.range && self.kinds == scope.kinds && self.series.contains_key(&id)
+        self.is_for(scope) && self.series.contains_key(&id)
     }
 }
 
