@@ -143,6 +143,9 @@ impl<'a> ChildrenByParent<'a> {
             // The parent was sent twice, and its children are counted already.
             return Outcome { is_answered: awaits_callee(&classes[parent.class]), ..outcome };
         }
+        if classes[parent.class].proxy.is_some() {
+            self.put_success_first(index, classes);
+        }
         let mut answered_by: Option<&SpanClass> = None;
         while let Some(child) = self.children.get(index as usize).copied() {
             self.is_paired[index as usize] = true;
@@ -167,6 +170,23 @@ impl<'a> ChildrenByParent<'a> {
             index = self.before[index as usize];
         }
         outcome
+    }
+
+    /// Lets a successful attempt answer a proxy in place of the failed one at `first`, whichever was read last. The proxy's own time is
+    /// measured against that attempt.
+    fn put_success_first(&mut self, first: u32, classes: &Classes) {
+        let Some(failed) = self.children.get(first as usize).map(|child| &classes[child.class]) else { return };
+        if !failed.is_error {
+            return;
+        }
+        let mut index = self.before[first as usize];
+        while let Some(child) = self.children.get(index as usize) {
+            let attempt = &classes[child.class];
+            if !attempt.is_error && attempt.is_of_service_of(failed) && attempt.proxy == failed.proxy {
+                return self.children.swap(first as usize, index as usize);
+            }
+            index = self.before[index as usize];
+        }
     }
 
     /// Counts a producer and one of its consumers. True when that answers the producer.
