@@ -333,16 +333,10 @@ mod suite_bucket {
                 .status
         };
         fleet.bucket.lie_to(Requests::from_client("a"), Lie::Silent);
-        let mut taken = (0..100).take_while(|_| send() == 200).count();
+        let taken = (0..100).take_while(|_| send() == 200).count();
         assert!((10..40).contains(&taken), "{taken}\n{}", owner.printed());
         eventually(&owner, "sealed", || local_parts(&fleet, "a") > 0);
-        // The first refusal sometimes comes one request early, although nothing is freed afterwards.
-        let mut status = send();
-        if status == 200 {
-            taken += 1;
-            status = send();
-        }
-        assert_eq!(status, 503, "the log is still full");
+        assert_eq!(send(), 503, "a seal does not free what is unpublished");
         let metrics = testkit::http_client::get(owner.web, "/metrics", DEADLINE).unwrap().text();
         let used = metrics.lines().find_map(|line| line.strip_prefix("outrigger_wal_used_bytes ")).unwrap();
         assert!(used.parse::<usize>().unwrap() > taken * 500_000, "a seal has freed what is unpublished: {used}");
