@@ -1,7 +1,7 @@
 //! Runs rules: a thread evaluates the rule files, another the [`saved`] rules, a third is the [`watcher`] of findings, and a task sends the alerts.
 //!
-//! Always true: a change in the state of alerts is synced before its notification leaves. If the disk fails, the
-//! notification leaves anyway, because it may be the one about that disk.
+//! Always true: a change in the state of alerts is synced, and shown by the API, before its notification leaves. If the disk
+//! fails, the notification leaves anyway, because it may be the one about that disk.
 //!
 //! With a bucket, a [`Leadership`] says which collector evaluates. It publishes the state before a notification leaves. The others
 //! show that state and save it, and the next one continues from it as after a restart.
@@ -312,8 +312,8 @@ impl RulesRunner {
             self.texts = (files, parsed);
         }
         rules.replace(self.texts.1.clone(), &self.settings.external);
-        self.evaluator.send_ends(&self.settings.tenant, hand_over, &self.rules, &rules);
         self.evaluator.book.set(&tenant, health.views(&rules));
+        self.evaluator.send_ends(&self.settings.tenant, hand_over, &self.rules, &rules);
         // After a takeover or a restart they would be shown to the own tenant.
         if tenant != self.settings.tenant {
             rules = RuleSet::default();
@@ -407,7 +407,7 @@ impl RulesRunner {
 
     fn evaluate(&mut self, now: Duration, stop: &StopFlag) {
         let Some(tenant) = self.evaluator.tenants.find(&self.settings.tenant) else { return };
-        let mut has_run = false;
+        let mut is_view_stale = false;
         for index in 0..self.due.len() {
             if now < self.due[index] || stop.is_set() {
                 continue;
@@ -428,10 +428,14 @@ impl RulesRunner {
                     return;
                 }
             }
+            // A receiver may query the API as soon as it is notified. Other groups share one update after the loop.
+            is_view_stale = !is_changed;
+            if is_changed {
+                self.evaluator.book.set(&self.settings.tenant, self.rules.views());
+            }
             self.evaluator.send(batch);
-            has_run = true;
         }
-        if has_run {
+        if is_view_stale {
             self.evaluator.book.set(&self.settings.tenant, self.rules.views());
         }
     }
