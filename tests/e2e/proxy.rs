@@ -65,6 +65,11 @@ impl Proxy {
 
     /// Starts a process with these variables and forwarding destinations, and sends it a record.
     fn edge(&self, variables: &[String], forward: &serde_json::Value) -> OutriggerProcess {
+        // The process's own logs follow after about a second, and would count as further requests.
+        let mut forward = forward.clone();
+        for destination in forward.as_array_mut().unwrap() {
+            destination["tenants"] = json!(["default"]);
+        }
         let plan = ProcessPlan {
             wrapper: [&["env".to_owned()][..], &self.resolver, variables].concat(),
             collector_yaml: format!("  forward: {forward}\n"),
