@@ -225,16 +225,21 @@ impl TelemetryLog {
         }
     }
 
-    /// Keeps the last part of a nearly full log for the other signals: refuses the signal whose store prevents the trim.
+    /// Keeps the last part of a nearly full log for the other signals: refuses the signal whose store prevents the trim,
+    /// and one whose unpublished entries take over half of the log. A seal does not free those.
     pub(crate) fn check_share(&self, signal: Telemetry) -> Result<(), WalError> {
         let wal::WalStats { used_bytes, limit_bytes, .. } = self.wal.stats();
         if used_bytes < limit_bytes - limit_bytes / LAST_SHARE_OF_LOG {
             return Ok(());
         }
-        let oldest = self.positions().signals.each_ref().map(SignalPositions::oldest_own);
+        let published = self.outbox.get().map(|outbox| outbox.published());
+        let positions = self.positions();
+        let entries = &positions.signals[signal_index(signal)].entries;
+        let has_filled_outbox = published.is_some_and(|published| entries.bytes_from(published) > limit_bytes / 2);
+        let oldest = positions.signals.each_ref().map(SignalPositions::oldest_own);
         let is_oldest = oldest[signal_index(signal)]
             .is_some_and(|position| oldest.iter().flatten().all(|other| position <= *other));
-        if is_oldest { Err(WalError::Full { used_bytes, limit_bytes }) } else { Ok(()) }
+        if is_oldest || has_filled_outbox { Err(WalError::Full { used_bytes, limit_bytes }) } else { Ok(()) }
     }
 
     /// Frees what no consumer needs. Readers that are too far behind lose their oldest entries.

@@ -3,8 +3,8 @@
 use crate::limits::PINNED_FOR;
 use crate::tests::{HandClock, NOW, TENANT, encoded, record};
 use crate::{
-    Format, Ingest, IngestError, IngestRequest, IngestSettings, Ledger, LogReader, Receipt, Signal, StoreWriter,
-    Telemetry, TelemetryLog, TenantDirectory, seal_metrics,
+    Format, Ingest, IngestError, IngestRequest, IngestSettings, Ledger, LogReader, Outbox, Receipt, Signal,
+    StoreWriter, Telemetry, TelemetryLog, TenantDirectory, seal_metrics,
 };
 use basics::{Disk, KIB, MIB, MemoryBudget, Timestamp};
 use bytes::Bytes;
@@ -295,6 +295,19 @@ fn counts_keep_the_log_until_the_metrics_are_sealed_and_make_them_seal_early() {
     let mut pipeline = Pipeline::new(MIB).counting();
     (0..1_000).find_map(|number| pipeline.deliver(Logs, number).err()).unwrap();
     pipeline.deliver(Metrics, 1).expect("the logs have filled the log");
+}
+
+#[test]
+fn a_signal_that_has_filled_the_log_stays_refused_after_its_seal_until_it_is_published() {
+    let mut pipeline = Pipeline::new(MIB);
+    let outbox = Outbox::new(pipeline.log.clone(), &MemoryBudget::new(64 * MIB), false, Box::new(|| {}));
+    let refused = (0..1_000).find(|number| pipeline.deliver(Logs, *number).is_err()).unwrap();
+    pipeline.seal(Logs).unwrap();
+    assert!(pipeline.deliver(Logs, refused).is_err(), "the seal has freed nothing");
+    pipeline.deliver(Metrics, 1).expect("the rest of the log is for the other signals");
+    outbox.confirm(pipeline.log.kept().end);
+    pipeline.release(Logs).unwrap();
+    pipeline.deliver(Logs, refused).unwrap();
 }
 
 #[test]
