@@ -16,7 +16,7 @@ const RECORDS_PER_REQUEST: u64 = 5_000;
 const ROUNDS: usize = 3;
 const RATIO_GOAL: f64 = 2.0;
 /// The name of a figure, a query, and SQL for the view `otel_logs`. The first number of both results must agree.
-const QUERIES: [[&str; 4]; 6] = [
+const QUERIES: [[&str; 4]; 10] = [
     ["regex_ratio", r"/took \d+ms/ | stats count()", "count()", r"AND match(Body, 'took \\d+ms')"],
     ["json_filter_ratio", "body.status=418 | stats count()", "count()", "AND JSONExtractInt(Body, 'status') = 418"],
     [
@@ -28,6 +28,30 @@ const QUERIES: [[&str; 4]; 6] = [
     ["json_average_ratio", "* | stats avg(body.http.took)", "avg(JSONExtractFloat(Body, 'http', 'took'))", ""],
     ["attribute_sum_ratio", "* | stats sum(bytes)", "sum(toInt64OrNull(LogAttributes['bytes']))", ""],
     ["attribute_p95_ratio", "* | stats p95(bytes)", "quantileExact(0.95)(toInt64OrNull(LogAttributes['bytes']))", ""],
+    [
+        "json_list_ratio",
+        "body.items.count>3 | stats count()",
+        "count()",
+        "AND arrayExists(item -> JSONExtractInt(item, 'count') > 3, JSONExtractArrayRaw(Body, 'items'))",
+    ],
+    [
+        "message_ratio",
+        "message:/^query/ | stats count()",
+        "count()",
+        "AND match(JSONExtractString(Body, 'msg'), '^query')",
+    ],
+    [
+        "parse_json_ratio",
+        "* | parse json | where status>=400 | stats avg(http.took)",
+        "avg(JSONExtractFloat(Body, 'http', 'took'))",
+        "AND JSONExtractInt(Body, 'status') >= 400",
+    ],
+    [
+        "parse_regex_ratio",
+        r"* | parse regex /took (?P<took>\d+)ms/ | stats sum(took)",
+        r"sum(toInt64OrNull(extract(Body, 'took (\\d+)ms')))",
+        "",
+    ],
 ];
 
 pub(super) fn run(run: &mut Run, settings: &ClickHouseSettings) -> io::Result<()> {
@@ -96,8 +120,12 @@ fn record(number: u64, time: u64) -> String {
     let message =
         if number.is_multiple_of(10) { format!("query took {}ms", random % 900) } else { "request served".to_owned() };
     let took = (random % 99_991) as f64 / 100.0;
+    let items = match number % 4 {
+        0 => format!(r#","items":[{{"sku":"a{number}","count":{}}},{{"sku":"b","count":1}}]"#, random % 5),
+        _ => String::new(),
+    };
     let line = format!(
-        r#"{{"level":"info","logger":"com.shop.web.AccessLog","msg":"{message}","request_id":"{random:x}","status":{status},"http":{{"method":"GET","path":"/orders/{number}","took":{took}}}}}"#
+        r#"{{"level":"info","logger":"com.shop.web.AccessLog","msg":"{message}","request_id":"{random:x}","status":{status},"http":{{"method":"GET","path":"/orders/{number}","took":{took}}}{items}}}"#
     );
     let attributes = format!(r#"[{{"key":"bytes","value":{{"intValue":"{}"}}}}]"#, random % 50_021);
     format!(r#"{{"timeUnixNano":"{time}","body":{{"stringValue":{line:?}}},"attributes":{attributes}}}"#)

@@ -10,6 +10,7 @@
 mod amount;
 mod decoded_metrics;
 mod decoded_records;
+mod derived_field;
 mod environment;
 mod filter;
 mod histogram;
@@ -45,6 +46,7 @@ pub use decoded_metrics::{
     DecodedMetrics, HistogramPoint, MetricHead, MetricKind, PointExemplar, PointValue, SummaryPoint, Temporality,
 };
 pub use decoded_records::{AttributeRows, DecodedRecords, SpanColumns};
+pub use derived_field::{DerivedField, FieldSource};
 pub use environment::{ENVIRONMENT_KEYS, ENVIRONMENT_LABELS, Environment, SeriesOfEnvironment};
 pub use filter::body_path::BodyPath;
 pub use filter::ip_range::IpRange;

@@ -51,3 +51,9 @@ pub const STREAM_CHARGE_BYTES: u64 = 512;
 
 /// What each value, nested ones included, of a resource or scope is charged besides its text.
 pub const NODE_CHARGE_BYTES: u64 = 128;
+
+/// Most fields that `parse json` and `parse logfmt` extract from one text; later ones stay in the text.
+pub const PARSED_FIELDS_MAX: usize = 256;
+
+/// A longer first word of a line is not taken for a key of logfmt.
+pub const FIRST_KEY_BYTES_MAX: usize = 64;

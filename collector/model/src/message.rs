@@ -10,6 +10,7 @@
 //! Start at [`message_in_body`].
 
 use crate::json;
+use crate::limits::FIRST_KEY_BYTES_MAX;
 use crate::logfmt::{self, Word};
 use crate::value::ValueKind;
 use std::borrow::Cow;
@@ -81,9 +82,6 @@ impl LineSyntax {
         }
     }
 }
-
-/// A longer first word is not taken for a key.
-const FIRST_KEY_BYTES_MAX: usize = 64;
 
 /// The message within a body of this kind and text; `None` when the body is its own message.
 ///

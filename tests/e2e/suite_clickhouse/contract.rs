@@ -1,6 +1,7 @@
 //! Searches over three shards find exactly what the naive reference finds, in its order.
 
 mod aggregates;
+mod labels;
 
 use super::examples::search_examples;
 use super::three_shards;
@@ -100,6 +101,12 @@ impl Shards {
         let store = RecordStore::new(Signal::Logs);
         store.continue_in(Arc::new(external.unwrap()), 0);
         store.snapshot(TENANT)
+    }
+
+    /// A statement that fails makes the collector fetch the records, so the results alone would not show it.
+    fn failed_statements(&self) -> String {
+        let errors = "SELECT last_error_message FROM system.errors WHERE name NOT IN ('QUERY_WAS_CANCELLED', 'NETWORK_ERROR', 'ABORTED')";
+        self.cluster.nodes[0].sql(errors).unwrap()
     }
 
     /// Returns how many records match, and how many were fetched.

@@ -29,10 +29,10 @@ fn logged(node: &ClickHouseNode, column: &str, pattern: &str) -> u64 {
 fn log_record(number: u64, time: u128) -> Value {
     let status = [200, 418, 503][usize::try_from(number % 3).unwrap()];
     let body = match number % 4 {
-        0 => format!("order {number} took {}ms from 10.0.0.{}", number % 900, number % 250),
-        1 => format!(r#"msg="결제 실패 {number}" status={status} took={number}.5 wait={number}ms"#),
+        0 => format!("order {number} took {}ms from 10.0.0.{} … with status=1", number % 900, number % 250),
+        1 => format!(r#"msg="결제 실패 {number}" status={status} cached took={number}.5 wait={number}ms size={number}kB"#),
         _ => json!({ "msg": "card declined", "status": status, "took": number, "http": { "method": "GET" }, "user_id": number % 5,
-            "request_id": number, "items": [{ "sku": number }] })
+            "request_id": number, "items": [{ "sku": number }], "tags": ["eu", "card"], "share": 1.0 / 7.0, "path": "C:\\shop\n", "retry": { "max_count": number % 2 } })
         .to_string(),
     };
     json!({
@@ -41,6 +41,8 @@ fn log_record(number: u64, time: u128) -> Value {
             { "key": "bytes", "value": { "intValue": number.to_string() } },
             { "key": "url", "value": { "stringValue": format!("/orders/{number}") } },
             { "key": "client", "value": { "stringValue": format!("10.{}.{}.1", number % 2, number % 250) } },
+            { "key": "roles", "value": { "arrayValue": { "values": [{ "stringValue": format!("role {number}") }] } } },
+            { "key": "user", "value": { "kvlistValue": { "values": [{ "key": "id", "value": { "intValue": number.to_string() } }] } } },
         ],
     })
 }
@@ -49,6 +51,7 @@ fn span(number: u64, time: u128) -> Value {
     json!({
         "traceId": format!("{:032x}", number + 1), "spanId": format!("{:016x}", number + 1), "name": format!("GET /{}", number % 3), "kind": 2,
         "startTimeUnixNano": time.to_string(), "endTimeUnixNano": (time + u128::from(number) * 123_457).to_string(),
+        "attributes": [{ "key": "bytes", "value": { "intValue": number.to_string() } }],
     })
 }
 

@@ -13,8 +13,8 @@ use crate::pipeline::{Base, Cell, Parse, View};
 use crate::scan::{HeldMemory, PickedRecords, Scan, Window};
 use crate::work::Work;
 use basics::Timestamp;
-use filter::limits::PARSED_FIELDS_MAX;
 use filter::{CutShort, QueryError, QueryGuard, RowValues, Stop};
+use model::limits::PARSED_FIELDS_MAX;
 use model::{
     Amount, BodyPath, CollectorId, Field, Filter, ParseSyntax, Record, RecordField, RecordPosition, Severity, Signal,
     TimeRange, Value, ValueKind,

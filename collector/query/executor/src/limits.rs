@@ -104,3 +104,5 @@ pub(crate) const VERY_FEW_SHARE: usize = 12;
 pub(crate) const SAMPLED_GROUPS_MAX: usize = 1_000;
 /// How long a query looks for a sampled record, to say that its result is from a sample.
 pub(crate) const SAMPLING_PROBE_MAX: std::time::Duration = std::time::Duration::from_secs(1);
+/// With more `parse` pipes, records are fetched from a database. Each may read what the others have made, so their SQL can double with each.
+pub(crate) const SUMMARIZED_PARSERS_MAX: usize = 3;

@@ -12,6 +12,7 @@ mod count;
 mod keys;
 mod label_columns;
 mod label_sources;
+mod summary;
 mod windows;
 
 pub use count::{CountRequest, CountResult, RangeRequest, count_lines, count_range};

@@ -40,6 +40,7 @@ mod sliding;
 mod sort;
 mod stats;
 mod step;
+mod summary;
 mod tally;
 mod top;
 mod view;
@@ -273,6 +274,8 @@ struct Plan {
     /// Includes each `where` that only tests the record.
     filter: Filter,
     steps: Vec<RowStep>,
+    /// The pipes that the scan runs as `steps`.
+    step_pipes: Vec<Pipe>,
     /// The table that the steps make.
     columns: Option<Vec<Arc<Field>>>,
     /// The first pipe that looks at more than one row, and those after it.
@@ -287,6 +290,7 @@ impl Plan {
         let mut plan = Plan {
             filter: request.filter.clone(),
             steps: Vec::new(),
+            step_pipes: Vec::new(),
             columns: None,
             rest: Vec::new(),
             rows_max: request.rows_max.saturating_add(1),
@@ -302,6 +306,7 @@ impl Plan {
                 (_, Some(step)) => {
                     choose(&mut plan.columns, &step);
                     plan.steps.push(step);
+                    plan.step_pipes.push(pipe.clone());
                 }
                 (_, None) => {
                     plan.rest.push(pipe.clone());

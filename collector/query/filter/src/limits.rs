@@ -58,8 +58,5 @@ pub(crate) const LOCATED_KEYS_MAX: usize = 4;
 /// So is an attribute with a longer key.
 pub(crate) const LOCATED_KEY_BYTES_MAX: usize = 256;
 
-/// Most fields that `parse json` and `parse logfmt` extract from one text; later ones stay in the text.
-pub const PARSED_FIELDS_MAX: usize = 256;
-
 /// Longest name of a field that `parse json` extracts; a field with a longer one stays in the text. A name repeats the keys above it.
 pub const PARSED_NAME_BYTES_MAX: usize = 1_024;

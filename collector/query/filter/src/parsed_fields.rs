@@ -1,7 +1,8 @@
 //! The fields that `parse json` and `parse logfmt` make of a text, in a query and in an ingestion rule.
 
 use crate::body_path::{json_fields, logfmt_fields};
-use crate::limits::{PARSED_FIELDS_MAX, PARSED_NAME_BYTES_MAX};
+use crate::limits::PARSED_NAME_BYTES_MAX;
+use model::limits::PARSED_FIELDS_MAX;
 use model::{Attributes, Value};
 
 /// A field for each value other than an object; nested ones are named by their path. `None` unless it is a map or a JSON object.

@@ -129,7 +129,7 @@ pub fn statements(
         filter = Filter::And(vec![filter, Filter::Or(TEXT_KEYS.map(own_attribute).map(Filter::Exists).into())]);
     }
     let scan = Scan::new(snapshot, &filter, request.range.into(), guard)?;
-    let scan = scan.read_summarized(&summary_request(), &TimeSlots::ONE, guard, || Ok(Reader::default()))?;
+    let scan = scan.read_summarized(&[summary_request()], &TimeSlots::ONE, guard, || Ok(Reader::default()))?;
     let mut all: HashMap<u64, (Entry, Tally), TextHash> = HashMap::default();
     for (entry, tally) in scan.outputs.into_iter().flatten() {
         if let Some((known, total)) = all.get_mut(&entry.id) {

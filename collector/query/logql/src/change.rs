@@ -7,7 +7,7 @@ mod logfmt;
 mod pattern;
 mod template;
 
-pub(crate) use json::json_path;
+pub(crate) use json::{JSON_ERROR, json_path};
 pub(crate) use pattern::Pattern;
 pub(crate) use template::Template;
 

@@ -99,12 +99,6 @@ impl LabelSteps {
         matches!(&self.parsers[..], [Change(Action::Json(_))]) && !self.labels.iter().any(|name| name.starts_with('_'))
     }
 
-    /// True when the only parser is a bare `| json`, and each label has the name under which that finds it.
-    pub fn is_plain_json(&self) -> bool {
-        matches!(&self.parsers[..], [Change(Action::Json(chosen))] if chosen.is_empty())
-            && self.labels.iter().all(|name| parsed_name(name) == &**name)
-    }
-
     /// True when a record's attribute with this key affects one of the labels.
     pub fn reads_attribute(&self, key: &str) -> bool {
         let name = label_name(key);
@@ -205,7 +199,7 @@ fn parsed_name(label: &str) -> &str {
 }
 
 /// Adds the labels that the filter of a step tests; `None` if it tests the line.
-fn collect_labels<'f>(filter: &'f Filter, names: &mut Vec<&'f str>) -> Option<()> {
+pub(crate) fn collect_labels<'f>(filter: &'f Filter, names: &mut Vec<&'f str>) -> Option<()> {
     match filter {
         Filter::And(parts) | Filter::Or(parts) => {
             for part in parts {

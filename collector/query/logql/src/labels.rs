@@ -59,8 +59,11 @@ impl Keys {
         let name = label_name(key);
         if let Ok(index) = self.labels.binary_search_by(|(label, _)| (**label).cmp(&name)) {
             let keys = &mut self.labels[index].1;
-            if keys.len() <= KEYS_PER_LABEL_MAX && !keys.iter().any(|known| **known == *key) {
-                keys.push(key.into());
+            // In a count without steps, the first of these keys that a record has gives the label. So their order must not depend on how the records are stored.
+            if keys.len() <= KEYS_PER_LABEL_MAX
+                && let Err(position) = keys.binary_search_by(|known| (**known).cmp(key))
+            {
+                keys.insert(position, key.into());
             }
         }
     }

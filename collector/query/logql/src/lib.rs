@@ -23,6 +23,7 @@ mod labels;
 mod plan;
 
 mod label_steps;
+mod label_use;
 mod range_results;
 
 #[cfg(any(test, feature = "fuzz"))]
@@ -33,6 +34,7 @@ pub use change::Change;
 pub use entry::{Entry, LabelKind, stream_labels};
 pub use error::LogqlError;
 pub use label_steps::{LabelSteps, StreamLabel};
+pub use label_use::{LabelUse, Unwrapped};
 pub use labels::{DETECTED_LEVEL, Keys, LabelSource, SERVICE_NAME, UNKNOWN_LEVEL, sanitized};
 pub use parse::{Re2, parse};
 pub use plan::{Plan, Step};

@@ -34,3 +34,5 @@ pub(crate) const TEMPLATE_REGEXES_MAX: usize = 8;
 pub(crate) const TEMPLATE_REGEX_BYTES_MAX: usize = 128 * 1024;
 /// The memory of a line filter that is a plain text, for each of its bytes and for 256 more.
 pub(crate) const LITERAL_BYTES_PER_BYTE: usize = 128;
+/// A database does not look for a label that the parsers of a query may find in more places. Its lines are fetched instead.
+pub(crate) const LABEL_SOURCES_MAX: usize = 4;

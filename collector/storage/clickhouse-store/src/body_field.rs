@@ -1,87 +1,113 @@
-//! Finds a field of a JSON or logfmt body in SQL.
+//! Finds a field of a JSON or logfmt body in SQL, as a [token](crate::token) with the digits that were sent.
 //!
-//! The result is a *token*: the field's only value as JSON, with the digits that were sent. It is empty if the body lacks the field, and
-//! [`DOUBT`] wherever ClickHouse might read the body differently than the scan does.
+//! [`labels`] does the same for LogQL's parsers, and [`message`] finds the message of a line.
 //!
 //! Start at [`path_token`].
 
-use crate::pattern::literal;
-use crate::scalar::Scalar;
-use crate::statement::{Parameters, bind};
-use model::ValueKind;
-use model::limits::{STRUCTURED_BODY_BYTES_MAX, STRUCTURED_BODY_DEPTH_MAX};
-use std::collections::BTreeSet;
+pub(crate) mod labels;
+pub(crate) mod message;
 
-pub(crate) const DOUBT: &str = "'?'";
-/// The value of `token`, unless [`IS_COMPLEX`] holds.
-pub(crate) const SCALAR: Scalar<'static> =
-    Scalar { text: "trimBoth(token, '\"')", is_string: "startsWith(token, '\"')" };
-/// Whether `token` is in doubt, or is null, a list, a map or a string with escapes.
-pub(crate) const IS_COMPLEX: &str = r"(substring(token, 1, 1) IN ('?', 'n', '[', '{') OR position(token, '\\') > 0)";
-/// Whether `token` is a whole number without a sign, which a double holds exactly.
-pub(crate) const IS_DIGITS: &str = "(length(token) BETWEEN 1 AND 15 AND empty(trimLeft(token, '0123456789')))";
+use crate::json_path::{from_body, path_values, tested_tokens};
+use crate::pattern::literal;
+use crate::statement::{DOUBT, Parameters, bind, bind_with_body};
+use crate::token::{self, IS_COMPLEX, verdict_for_any};
+use model::limits::{PARSED_FIELDS_MAX, STRUCTURED_BODY_BYTES_MAX, STRUCTURED_BODY_DEPTH_MAX};
+use model::{Filter, ValueKind};
+use std::collections::BTreeSet;
 
 const STR: u8 = ValueKind::Str as u8;
 const MAP: u8 = ValueKind::Map as u8;
-/// A pair of a logfmt line that every parser reads alike.
+/// A pair of a logfmt line that every parser reads alike. Its escapes are also those of JSON.
 const PAIR: &str = r#"[-.0-9@A-Z_a-z]+=(?:"(?:[^"\\\p{Cc}\p{Zl}\p{Zp}]|\\["\\nt])*"|[^"\p{Cc}\p{Z}]*)"#;
+const BARE_KEY: &str = "[-.0-9@A-Z_a-z]+";
+/// Whether the body has so many words before its first quote that most of its keys would be bare. It is then no logfmt line.
+const IS_PROSE: &str = "countMatches(substringIndex(body, '\"', 1), '(?:^| )[!-~]') >= 2 * countSubstrings(body, '=')";
+/// The token of `value`, which is that of a [`PAIR`].
+const LOGFMT_TOKEN: &str = "if(startsWith(value, '\"'), value, toJSONString(value))";
 
 /// The token of `body.PATH`; `None` for a path with an index or an unusual character.
 pub(crate) fn path_token(path: &str, parameters: &mut Parameters) -> Option<String> {
-    let names = Vec::from_iter(path.split('.'));
-    if !names.iter().all(|name| is_plain_name(name)) {
-        return None;
-    }
-    let mut json = member(&names, parameters);
-    if names.len() > 1 {
-        // A key that is the whole path takes precedence. Paths with other dots inside their keys are left to the scan.
-        let flat = member(&[path], parameters);
-        let mut has_dotted_key = Vec::new();
-        for name in &names[1..] {
-            has_dotted_key.push(format!("position(body, {}) > 0", parameters.text(&format!(".{name}\""))));
-        }
-        json = format!("if({}, ifNull(nullIf({flat}, ''), {DOUBT}), {json})", has_dotted_key.join(" OR "));
-    }
+    let json = json_value(path, parameters)?;
     let logfmt = logfmt_value(path, parameters);
     Some(by_syntax(path, &json, &logfmt, parameters))
 }
 
-/// The token that gives LogQL's `| json` this label. The keys `a_b`, `a-b` and `b` within `a` all give `a_b`.
-pub(crate) fn label_token(label: &str, parameters: &mut Parameters) -> Option<String> {
-    if label == "__error__" {
-        let token = by_syntax(label, &format!("if(isValidJSON(body), '', {DOUBT})"), DOUBT, parameters);
-        return Some(format!("if(startsWith(body, '{{'), {token}, {DOUBT})"));
+/// The [verdict](crate::scalar) of a condition on `body.PATH`, also where the path leads through lists or ends at one.
+pub(crate) fn path_verdict(path: &str, filter: &Filter, parameters: &mut Parameters) -> Option<String> {
+    let mut json = json_value(path, parameters).unwrap_or_else(|| DOUBT.to_owned());
+    // A line with a list on the path would be parsed several times before it is found to be in doubt.
+    let mut lists = Vec::new();
+    for name in path.rsplit('.').skip(1) {
+        lists.extend([format!("\"{name}\":["), format!("\"{name}\": [")]);
     }
-    let names = Vec::from_iter(label.split('_'));
+    if !lists.is_empty() {
+        let has_list = format!("multiSearchAny(body, {})", parameters.texts(lists.iter().map(String::as_str)));
+        json = format!("if({has_list}, {DOUBT}, {json})");
+    }
+    let logfmt = logfmt_value(path, parameters);
+    let token = by_syntax(path, &json, &logfmt, parameters);
+    let values = path_values(&from_body(path, '.', parameters), path)?;
+    let walked = tested_tokens(&values, "body", path, filter, parameters);
+    let is_walked = format!("{IS_COMPLEX} AND startsWith(body, '{{') AND NOT ({})", is_unusual(path, parameters));
+    let of_values = verdict_for_any(&walked, filter, parameters)?;
+    let of_token = token::verdict(filter, parameters)?;
+    Some(bind_with_body("token", &token, &format!("if({is_walked}, {of_values}, {of_token})")))
+}
+
+/// The token of the field that `parse json` makes under this name.
+pub(crate) fn parsed_json_token(name: &str, parameters: &mut Parameters) -> Option<String> {
+    let json = json_value(name, parameters)?;
+    // An object is no field, unless it is empty.
+    let is_doubtful = format!("startsWith(token, '{{') OR countSubstrings(body, ':') >= {PARSED_FIELDS_MAX}");
+    let json = bind_with_body("token", &json, &format!("if(notEmpty(token) AND ({is_doubtful}), {DOUBT}, token)"));
+    Some(by_syntax(name, &json, "''", parameters))
+}
+
+/// The token of the field that `parse logfmt` makes under this name.
+pub(crate) fn parsed_logfmt_token(name: &str, parameters: &mut Parameters) -> String {
+    format!(
+        "multiIf(body_kind != {STR} OR startsWith(body, '{{'), '', 2 * countSubstrings(body, '=') >= {PARSED_FIELDS_MAX}, {DOUBT}, {})",
+        logfmt_value(name, parameters)
+    )
+}
+
+/// The token at a path in a body that begins like a JSON object; `None` for a path with an index or an unusual character.
+fn json_value(path: &str, parameters: &mut Parameters) -> Option<String> {
+    let names = Vec::from_iter(path.split('.'));
     if !names.iter().all(|name| is_plain_name(name)) {
         return None;
     }
-    let mut json = member(&[label], parameters);
-    if let [first, .., last] = names[..] {
-        let whole = occurrences(&format!("\"{label}\""), parameters);
-        let starts = occurrences(&format!("\"{first}"), parameters);
-        let ends = occurrences(&format!("{last}\""), parameters);
-        let nested = member(&names, parameters);
-        json = format!(
-            "multiIf(least({starts}, {ends}) = {whole}, {json}, {ends} = 1, ifNull(nullIf({nested}, ''), {DOUBT}), {DOUBT})"
-        );
+    let nested = member(&names, parameters);
+    if names.len() == 1 {
+        return Some(nested);
     }
-    Some(by_syntax(label, &json, "''", parameters))
+    // A key that is the whole path takes precedence. Paths with other dots inside their keys are in doubt.
+    let flat = member(&[path], parameters);
+    let mut has_dotted_key = Vec::new();
+    for name in &names[1..] {
+        has_dotted_key.push(format!("position(body, {}) > 0", parameters.text(&format!(".{name}\""))));
+    }
+    Some(format!("if({}, ifNull(nullIf({flat}, ''), {DOUBT}), {nested})", has_dotted_key.join(" OR ")))
 }
 
 /// Chooses between the token of a JSON object and that of any other line.
 fn by_syntax(key: &str, json: &str, other: &str, parameters: &mut Parameters) -> String {
+    format!(
+        "if(startsWith(body, '{{'), if({}, {DOUBT}, {json}), \
+         multiIf(body_kind != {STR}, '', match(body, '^[^!-~]+[{{]'), {DOUBT}, {other}))",
+        is_unusual(key, parameters)
+    )
+}
+
+/// Whether a body that begins like a JSON object is beyond the scan's limits, or may spell a character of this key with an escape.
+fn is_unusual(key: &str, parameters: &mut Parameters) -> String {
     let escapes = BTreeSet::from_iter(key.encode_utf16().map(|unit| format!("{unit:04x}")));
     let escapes = parameters.text(&format!(r"(?i)\\u(?:{})", Vec::from_iter(escapes).join("|")));
     // The text of a map writes bytes and infinite numbers as objects whose keys begin with `$`.
-    let is_unusual = format!(
+    format!(
         "length(body) > {STRUCTURED_BODY_BYTES_MAX} OR (body_kind != {STR} AND (body_kind != {MAP} OR position(body, '\"$') > 0)) \
          OR (position(body, '\\\\u') > 0 AND match(body, {escapes})) \
          OR countSubstrings(body, '{{') + countSubstrings(body, '[') >= {STRUCTURED_BODY_DEPTH_MAX}"
-    );
-    format!(
-        "if(startsWith(body, '{{'), if({is_unusual}, {DOUBT}, {json}), \
-         multiIf(body_kind != {STR}, '', match(body, '^[^!-~]+[{{]'), {DOUBT}, {other}))"
     )
 }
 
@@ -112,18 +138,26 @@ fn member(names: &[&str], parameters: &mut Parameters) -> String {
 
 fn logfmt_value(key: &str, parameters: &mut Parameters) -> String {
     let pattern = literal(key);
-    let is_logfmt = parameters.text(&format!("^(?:{PAIR}(?: +|$))+$"));
-    let has_pair = parameters.text(&format!("^(?:{PAIR} +)*{pattern}="));
-    let value = parameters.text(&format!(r#"(?:^| ){pattern}=("[^"]*|[^ ]*)"#));
+    let is_logfmt = is_logfmt(parameters);
+    let has_pair = parameters.text(&format!("^(?:(?:{PAIR}|{BARE_KEY}) +)*{pattern}="));
+    let may_be_bare = parameters.text(&format!("(?:^| ){pattern}(?: |$)"));
+    let value = parameters.text(&format!(r#"(?:^| ){pattern}=("(?:[^"\\]|\\.)*"|[^ ]*)"#));
     let start = parameters.text(&format!(" {key}="));
     let key = parameters.text(key);
-    let quoted = format!(r#"if(position(value, '\\') > 0, {DOUBT}, concat('"', trimLeft(value, '"'), '"'))"#);
-    let token = bind("value", &format!("extract(body, {value})"), &quoted);
+    let token = bind("value", &format!("extract(body, {value})"), LOGFMT_TOKEN);
     format!(
-        "multiIf(position(body, {key}) = 0 OR position(body, '=') = 0, '', \
-         length(body) > {STRUCTURED_BODY_BYTES_MAX} OR NOT match(body, {is_logfmt}), {DOUBT}, NOT match(body, {has_pair}), '', \
+        "multiIf(position(body, {key}) = 0 OR position(body, '=') = 0, '', length(body) > {STRUCTURED_BODY_BYTES_MAX}, {DOUBT}, \
+         NOT {is_logfmt}, if({IS_PROSE}, '', {DOUBT}), match(body, {may_be_bare}), {DOUBT}, NOT match(body, {has_pair}), '', \
          countSubstrings(concat(' ', body), {start}) = 1, {token}, {DOUBT})"
     )
+}
+
+/// Whether the body is a logfmt line that every parser reads alike.
+fn is_logfmt(parameters: &mut Parameters) -> String {
+    // It needs more pairs than bare keys. Here each bare key follows a pair, and at least one pair has none after it.
+    let pair_and_key = format!("{PAIR}(?: +{BARE_KEY})?");
+    let line = format!("^(?:{pair_and_key} +)*{PAIR}(?: +{pair_and_key})* *$");
+    format!("match(body, {})", parameters.text(&line))
 }
 
 fn occurrences(text: &str, parameters: &mut Parameters) -> String {

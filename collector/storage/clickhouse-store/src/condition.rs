@@ -10,16 +10,18 @@
 //!
 //! Start at [`Translator::translate`].
 
+mod derived;
 mod numbers;
 mod verdicts;
 
-pub(crate) use numbers::{DURATION_NANOS_MAX, UNREADABLE_KIND};
+pub(crate) use numbers::{DURATION_NANOS_MAX, body_length};
 
 use crate::limits::CONDITION_BYTES_MAX;
 use crate::rows::{Row, build_batches};
 use crate::schema::SEARCHED;
 use crate::statement::Parameters;
 use crate::words::RequiredWords;
+use derived::DerivedToken;
 use model::{
     Amount, AmountKind, AttributeScope, Comparison, Field, Filter, Literal, RecordField, Signal, Stream, TextTarget,
     ValueKind, path,
@@ -57,17 +59,33 @@ pub(crate) enum Bound {
     Surely,
 }
 
+/// Which values the SQL reads. More detail makes it slower, even for records that do not need it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Detail {
+    /// No field gets a verdict.
+    Rough,
+    /// Single values in their usual places.
+    Usual,
+    /// Also those in lists, those with units, and those that only a walk through the whole line finds.
+    Full,
+}
+
 /// Translates filters about the records of one range.
 pub(crate) struct Translator<'a> {
     signal: Signal,
     /// The values of all conditions so far.
     pub(crate) parameters: Parameters,
     is_exact: bool,
-    uses_verdicts: bool,
+    pub(crate) detail_max: Detail,
+    /// That of the current attempt at a filter.
+    detail: Detail,
+    /// The length of the verdicts of the filter that is being translated.
+    verdict_bytes: u64,
     uses_index: bool,
     evaluate: RecordPredicate<'a>,
     streams: &'a dyn StreamSource,
     stream_probes: HashMap<StreamAspect, Option<StreamProbes>>,
+    derived: Vec<DerivedToken>,
 }
 
 /// The ids of the listed streams, and a probe record for each.
@@ -117,6 +135,7 @@ impl Bound {
 impl<'a> Translator<'a> {
     pub(crate) fn new(
         signal: Signal,
+        detail: Detail,
         parameters: Parameters,
         evaluate: RecordPredicate<'a>,
         streams: &'a dyn StreamSource,
@@ -125,11 +144,14 @@ impl<'a> Translator<'a> {
             signal,
             parameters,
             is_exact: true,
-            uses_verdicts: true,
+            detail_max: detail,
+            detail,
+            verdict_bytes: 0,
             uses_index: true,
             evaluate,
             streams,
             stream_probes: HashMap::new(),
+            derived: Vec::new(),
         }
     }
 
@@ -137,11 +159,12 @@ impl<'a> Translator<'a> {
     pub(crate) fn translate(&mut self, filter: &Filter, bound: Bound) -> Condition {
         let before = self.parameters.clone();
         // A filter that is too large for ClickHouse gets a rougher translation, or none. That is slow but correct.
-        for uses_verdicts in [true, false] {
-            self.uses_verdicts = uses_verdicts;
+        for detail in [Detail::Full, Detail::Usual, Detail::Rough] {
+            self.detail = detail.min(self.detail_max);
+            self.verdict_bytes = 0;
             self.is_exact = true;
             let sql = self.bound(filter, bound);
-            if sql.len() as u64 <= CONDITION_BYTES_MAX && self.parameters.fit() {
+            if self.verdict_bytes.max(sql.len() as u64) <= CONDITION_BYTES_MAX && self.parameters.fit() {
                 return Condition { sql, is_exact: self.is_exact };
             }
             self.parameters = before.clone();
@@ -171,14 +194,22 @@ impl<'a> Translator<'a> {
             Filter::Not(inner) => {
                 return not(&self.bound(inner, if bound == Bound::Maybe { Bound::Surely } else { Bound::Maybe }));
             }
+            // These fields have one value, so each end can be tested alone.
+            Filter::Range {
+                field: field @ (Field::Time | Field::Record(RecordField::Duration | RecordField::ObservedTime)),
+                ends,
+            } => return all_of(ends.iter().map(|end| self.bound(&end.to_filter(field), bound))),
             leaf => filter_fields(leaf)[0],
         };
-        let sql = self.for_field(field, filter, bound);
+        let sql = if self.find_derived(field).is_some() { None } else { self.for_field(field, filter, bound) };
         self.is_exact &= sql.is_some() && is_translated_exactly(field);
         let is_decided = sql.is_some()
             && (is_translated_exactly(field) || (bound == Bound::Maybe && has_tight_bound(field, filter)));
         let sql = sql.unwrap_or_else(|| bound.unknown());
-        let verdict = if is_decided || !self.uses_verdicts { None } else { self.verdict(field, filter) };
+        // An attempt that has become too long is ended without more work.
+        let uses_verdicts = self.detail != Detail::Rough && self.verdict_bytes <= CONDITION_BYTES_MAX;
+        let verdict = if is_decided || !uses_verdicts { None } else { self.verdict(field, filter) };
+        self.verdict_bytes += verdict.as_ref().map_or(0, |verdict| verdict.len() as u64);
         match verdict {
             None => sql,
             Some(verdict) if bound == Bound::Maybe => all_of([sql, format!("ifNull({verdict}, 1)")]),

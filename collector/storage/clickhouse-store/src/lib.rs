@@ -21,6 +21,7 @@ mod descriptions;
 mod document;
 mod error;
 mod insert;
+mod json_path;
 mod limits;
 mod literals;
 mod pattern;
@@ -36,6 +37,7 @@ mod settings;
 mod statement;
 mod stream_insert;
 mod table_insert;
+mod token;
 mod words;
 
 pub use client::{Client, ClientSettings};

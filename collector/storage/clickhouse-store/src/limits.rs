@@ -69,7 +69,7 @@ pub(crate) const STATEMENT_BYTES_MAX: u64 = 200 * KIB;
 /// A regular expression with more elements, once its repetitions are written out, stays out of the statement. RE2 refuses more than
 /// 1,000 repetitions.
 pub(crate) const PATTERN_ELEMENTS_MAX: u32 = 1_000;
-/// A class of characters with more ranges, such as `\w`, is reduced to ASCII and Hangul. Other texts are then tested here.
+/// A class of characters with more ranges, such as `\w`, is reduced to ASCII, Latin letters, Hangul and common symbols. Other texts are then tested here.
 pub(crate) const CLASS_RANGES_MAX: usize = 16;
 /// A group with more numbers than this returns them rounded and counted, instead of one by one.
 pub(crate) const EXACT_VALUES_MAX: usize = 4_096;
@@ -155,3 +155,13 @@ pub(crate) const LISTED_MINUTES_MAX: usize = 8_000;
 pub(crate) const OVERLAP_MINUTES_MAX: u64 = 3;
 /// In a shorter range, the index of the records finds a trace sooner than the three statements that look up its minutes.
 pub(crate) const TRACE_LOOKUP_RANGE_MIN: Duration = Duration::from_secs(3 * 3_600);
+/// The collector parses longer lines for LogQL, because their labels may exceed its limit for one line.
+pub(crate) const LABELLED_LINE_BYTES_MAX: u64 = 16 * KIB;
+/// It also parses a line whose nested members may have names of more bytes in all. LogQL counts each name twice, against 1 MiB.
+pub(crate) const NESTED_NAME_BYTES_MAX: u64 = 400 * KIB;
+/// The collector follows longer paths into lists, because ClickHouse copies the path for each member that it looks at.
+pub(crate) const WALKED_PATH_BYTES_MAX: usize = 128;
+/// With more parsed fields in its groups or its conditions, the records of a query are fetched instead of aggregated.
+pub(crate) const DERIVED_FIELDS_MAX: usize = 32;
+/// If an aggregation leaves more records in doubt, ClickHouse reads them again in full detail before the rest is fetched.
+pub(crate) const DOUBTFUL_RECORDS_MAX: u64 = 100;

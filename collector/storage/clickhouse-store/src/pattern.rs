@@ -4,21 +4,58 @@
 //! printed from its syntax tree, and each pattern says on which texts it agrees with the scan.
 
 use crate::limits::{CLASS_RANGES_MAX, PATTERN_ELEMENTS_MAX};
-use crate::statement::Parameters;
+use crate::statement::{DOUBT, Parameters, bind};
 use model::{Filter, Term, Wildcard};
-use regex_syntax::hir::{Class, ClassUnicode, ClassUnicodeRange, Hir, HirKind, Look};
+use regex_syntax::hir::{Capture, Class, ClassUnicode, ClassUnicodeRange, Hir, HirKind, Look};
+use std::ops::RangeInclusive;
 use text_index::{compose, fold};
 
 const WORD_START: &str = "(?:^|[^0-9A-Za-z])";
 const WORD_END: &str = "(?:$|[^0-9A-Za-z])";
 
+/// Hangul syllables, dashes, quotes, arrows and emoji have no case, are composed already, and do not continue a word.
+const WORD_CHARACTERS: [RangeInclusive<char>; 5] = [
+    '\0'..='\x7f',
+    '\u{2010}'..='\u{2027}',
+    '\u{2190}'..='\u{21ff}',
+    '\u{ac00}'..='\u{d7a3}',
+    '\u{1f300}'..='\u{1faff}',
+];
+/// A large class of a regular expression also keeps these.
+const LATIN_CHARACTERS: RangeInclusive<char> = '\u{80}'..='\u{ff}';
+
 /// The texts on which a pattern is right, from the fewest to the most.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Alphabet {
     Ascii,
-    /// Hangul syllables have no case, are composed already, and do not continue a word.
-    AsciiAndHangul,
+    /// See [`WORD_CHARACTERS`].
+    Words,
+    WordsAndLatin,
     Any,
+}
+
+impl Alphabet {
+    /// Its characters, unless it has all or only ASCII.
+    fn class(self) -> ClassUnicode {
+        let mut ranges = Vec::from(WORD_CHARACTERS);
+        if self == Alphabet::WordsAndLatin {
+            ranges.push(LATIN_CHARACTERS);
+        }
+        ClassUnicode::new(ranges.iter().map(|range| ClassUnicodeRange::new(*range.start(), *range.end())))
+    }
+
+    /// The SQL for `known` if a text has only these characters, and for `unknown` otherwise.
+    fn guard(self, text: &str, known: &str, unknown: &str, parameters: &mut Parameters) -> String {
+        let is_ascii = format!("length({text}) = lengthUTF8({text})");
+        match self {
+            Alphabet::Any => known.to_owned(),
+            Alphabet::Ascii => format!("if({is_ascii}, {known}, {unknown})"),
+            Alphabet::Words | Alphabet::WordsAndLatin => {
+                let other = parameters.text(&format!("[^{}]", class_ranges(&self.class())));
+                format!("if({is_ascii} OR NOT match({text}, {other}), {known}, {unknown})")
+            }
+        }
+    }
 }
 
 /// A test of a text.
@@ -29,29 +66,60 @@ pub(crate) struct Pattern {
     is_for_lower_case: bool,
     /// Whether a text also matches if it does once its escape sequences are resolved.
     resolves_escapes: bool,
+    /// The only group that captures.
+    group: Option<Group>,
+}
+
+/// A named group of a regular expression.
+#[derive(Debug)]
+struct Group {
+    name: String,
+    /// The length of the shortest text that it captures; `None` until it has been printed.
+    bytes_min: Option<usize>,
 }
 
 impl Pattern {
     /// `None` for a filter that searches no text, and for one that RE2 cannot express.
     pub(crate) fn from_filter(filter: &Filter) -> Option<Pattern> {
         let source = match filter {
-            Filter::Regex { regex, .. } => return Pattern::from_regex(regex),
+            Filter::Regex { regex, .. } => return Pattern::from_regex(regex, None),
             Filter::Text { term, .. } => term_source(term, &fold(&term.text))?,
             Filter::Exact { term, .. } => term_source(term, &compose(&term.text))?,
             Filter::Wildcard { wildcard, .. } => wildcard_source(wildcard)?,
             _ => return None,
         };
         let is_for_lower_case = !matches!(filter, Filter::Exact { .. });
-        Some(Pattern { source, alphabet: Alphabet::AsciiAndHangul, is_for_lower_case, resolves_escapes: true })
+        Some(Pattern { source, alphabet: Alphabet::Words, is_for_lower_case, resolves_escapes: true, group: None })
     }
 
-    fn from_regex(regex: &str) -> Option<Pattern> {
+    /// The SQL for the [token](crate::token) of a named group in the first match of a regular expression in a text.
+    ///
+    /// `extract` does not tell an empty group from one that took no part in the match. Such a match gives `if_empty`.
+    pub(crate) fn capture(
+        regex: &str,
+        name: &str,
+        text: &str,
+        if_empty: &str,
+        parameters: &mut Parameters,
+    ) -> Option<String> {
+        let pattern = Pattern::from_regex(regex, Some(Group { name: name.to_owned(), bytes_min: None }))?;
+        let source = parameters.text(&pattern.source);
+        let mut token =
+            bind("captured", &format!("extract({text}, {source})"), "if(empty(captured), '', toJSONString(captured))");
+        if pattern.group.as_ref()?.bytes_min? == 0 && if_empty != "''" {
+            token = format!("if(match({text}, {source}), ifNull(nullIf({token}, ''), {if_empty}), '')");
+        }
+        Some(pattern.alphabet.guard(text, &token, DOUBT, parameters))
+    }
+
+    fn from_regex(regex: &str, group: Option<Group>) -> Option<Pattern> {
         let tree = regex_syntax::parse(regex).ok()?;
         let mut pattern = Pattern {
             source: String::new(),
             alphabet: Alphabet::Any,
             is_for_lower_case: false,
             resolves_escapes: false,
+            group,
         };
         let parts = if let HirKind::Concat(parts) = tree.kind() { parts } else { std::slice::from_ref(&tree) };
         let mut size = 0_u32;
@@ -73,15 +141,7 @@ impl Pattern {
         if self.resolves_escapes {
             verdict = format!(r"multiIf({verdict}, 1, position({text}, '\\') + position({text}, '\x1b') > 0, NULL, 0)");
         }
-        let is_ascii = format!("length({text}) = lengthUTF8({text})");
-        match self.alphabet {
-            Alphabet::Any => verdict,
-            Alphabet::Ascii => format!("if({is_ascii}, {verdict}, NULL)"),
-            Alphabet::AsciiAndHangul => {
-                let other = parameters.text(r"[^\x{0}-\x{7f}\x{ac00}-\x{d7a3}]");
-                format!("if({is_ascii} OR NOT match({text}, {other}), {verdict}, NULL)")
-            }
-        }
+        self.alphabet.guard(text, &verdict, "NULL", parameters)
     }
 
     /// Appends an expression, and returns the number of its elements. The parser limits the depth of the recursion.
@@ -95,17 +155,35 @@ impl Pattern {
             HirKind::Class(Class::Unicode(class)) => self.push_class(class.clone()),
             HirKind::Class(Class::Bytes(class)) => self.push_class(class.to_unicode_class()?),
             HirKind::Look(look) => self.push_look(*look)?,
-            HirKind::Capture(capture) => return self.push(&capture.sub),
+            HirKind::Capture(capture) => return self.push_capture(capture),
             HirKind::Concat(parts) => return self.push_group(parts, ""),
             HirKind::Alternation(parts) => return self.push_group(parts, "|"),
             HirKind::Repetition(repetition) => {
+                // Engines differ in where a loop over an empty match ends, and so in what the groups capture.
+                let may_loop = repetition.max != Some(1) && repetition.sub.properties().minimum_len() == Some(0);
+                if self.group.is_some() && may_loop {
+                    return None;
+                }
                 let size = self.push_group(std::slice::from_ref(&repetition.sub), "")?;
                 let most = repetition.max.map(|most| most.to_string()).unwrap_or_default();
                 self.source += &format!("{{{},{most}}}", repetition.min);
+                if !repetition.greedy {
+                    self.source.push('?');
+                }
                 return size.checked_mul(repetition.max.unwrap_or(repetition.min).max(1));
             }
         }
         Some(1)
+    }
+
+    fn push_capture(&mut self, capture: &Capture) -> Option<u32> {
+        let wanted = self.group.as_mut().filter(|group| capture.name.as_deref() == Some(&group.name));
+        let Some(group) = wanted else { return self.push(&capture.sub) };
+        group.bytes_min = capture.sub.properties().minimum_len();
+        self.source.push('(');
+        let size = self.push(&capture.sub)?;
+        self.source.push(')');
+        Some(size)
     }
 
     fn push_group(&mut self, parts: &[Hir], separator: &str) -> Option<u32> {
@@ -120,14 +198,11 @@ impl Pattern {
 
     fn push_class(&mut self, mut class: ClassUnicode) {
         if class.ranges().len() > CLASS_RANGES_MAX {
-            self.alphabet = self.alphabet.min(Alphabet::AsciiAndHangul);
-            let known = [ClassUnicodeRange::new('\0', '\x7f'), ClassUnicodeRange::new('\u{ac00}', '\u{d7a3}')];
-            class.intersect(&ClassUnicode::new(known));
+            self.alphabet = self.alphabet.min(Alphabet::WordsAndLatin);
+            class.intersect(&Alphabet::WordsAndLatin.class());
         }
         self.source += if class.ranges().is_empty() { r"[^\x{0}-\x{10ffff}" } else { "[" };
-        for range in class.ranges() {
-            self.source += &format!(r"\x{{{:x}}}-\x{{{:x}}}", u32::from(range.start()), u32::from(range.end()));
-        }
+        self.source += &class_ranges(&class);
         self.source.push(']');
     }
 
@@ -146,6 +221,12 @@ impl Pattern {
         self.alphabet = self.alphabet.min(alphabet);
         Some(())
     }
+}
+
+/// What stands between the brackets of a class.
+fn class_ranges(class: &ClassUnicode) -> String {
+    let ranges = class.ranges().iter();
+    ranges.map(|range| format!(r"\x{{{:x}}}-\x{{{:x}}}", u32::from(range.start()), u32::from(range.end()))).collect()
 }
 
 /// The pattern that matches exactly this text.

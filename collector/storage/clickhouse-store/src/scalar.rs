@@ -3,13 +3,25 @@
 //! A *verdict* is SQL that gives 1 for a match, 0 for none, and NULL where only the scan can tell.
 
 use crate::pattern::Pattern;
-use crate::statement::{Parameters, bind};
+use crate::statement::{DOUBT, Parameters, bind};
 use crate::words::is_respelled_number;
-use model::{Amount, Comparison, Filter, IpRange, Literal};
-use std::net::IpAddr;
+use basics::quantity::SCALE;
+use model::{Amount, AmountKind, Comparison, Filter, IpRange, Literal};
+use record_store::NumberKind;
 
-/// The units of durations and sizes that are compared in SQL.
-const UNITS: [&str; 14] = ["ns", "us", "ms", "s", "m", "h", "B", "kB", "KB", "MB", "GB", "KiB", "MiB", "GiB"];
+/// The kind of a value that only the scan can read. The lower kinds are those of [`NumberKind`], in their order.
+pub(crate) const UNREADABLE_KIND: u8 = NumberKind::Size as u8 + 1;
+/// The units of durations and sizes that are read in SQL.
+const UNITS: [&str; 23] = [
+    "ns", "us", "µs", "μs", "ms", "s", "m", "min", "h", "d", "B", "bytes", "kB", "KB", "MB", "GB", "TB", "Ki", "KiB",
+    "Mi", "MiB", "Gi", "GiB",
+];
+/// The whole part of a quantity has to fit 64 bits.
+const QUANTITY_MAX: i64 = 1 << 62;
+/// Matches every number. The text of an infinite double begins with a brace.
+const MAYBE_NUMBER: &str = "^(?:[-+.0-9eE]+$|[{])";
+/// Matches every spelling of an IPv6 address.
+const MAYBE_IPV6: &str = "^[0-9A-Fa-f.:]*(?:::|(?::[0-9A-Fa-f]+){6})[0-9A-Fa-f.:]*$";
 
 /// A value, as two SQL expressions that are cheap to repeat.
 #[derive(Debug, Clone, Copy)]
@@ -35,7 +47,7 @@ impl<'a> Scalar<'a> {
                 let [lower, upper] = ends.each_ref().map(|end| self.compare(end.comparison, &end.literal, parameters));
                 Some(format!("({} AND {})", lower?, upper?))
             }
-            Filter::InIpRange { range, .. } => self.in_range(range, parameters),
+            Filter::InIpRange { range, .. } => Some(self.in_range(range, parameters)),
             Filter::Text { .. } | Filter::Exact { .. } | Filter::Wildcard { .. } | Filter::Regex { .. } => {
                 self.search(filter, parameters)
             }
@@ -83,63 +95,73 @@ impl<'a> Scalar<'a> {
 
     fn compare(self, comparison: Comparison, literal: &Literal, parameters: &mut Parameters) -> Option<String> {
         let operator = operator(comparison);
-        let verdict = match literal {
+        let (verdict, is_incomparable) = match literal {
             Literal::Int(_) | Literal::Number(_) => {
-                format!("{} {operator} {}", self.number(), parameters.double(to_double(literal)?))
+                let verdict = format!("{} {operator} {}", self.number(), parameters.double(to_double(literal)?));
+                (verdict, format!("NOT match({}, '{MAYBE_NUMBER}')", self.text))
             }
-            Literal::Amount(amount) => self.compare_amount(operator, *amount, parameters),
+            Literal::Amount(amount) => (self.compare_amount(operator, *amount, parameters), self.is_not_numeric()),
             Literal::Text(limit) => {
-                return Some(format!(
-                    "if({}, {} {operator} {}, NULL)",
-                    self.is_string,
-                    self.text,
-                    parameters.text(limit)
-                ));
+                let limit = parameters.text(limit);
+                return Some(format!("if({}, {} {operator} {limit}, NULL)", self.is_string, self.text));
             }
             Literal::Time(_) | Literal::Level(_) => return None,
         };
-        Some(bind("holds", &verdict, &format!("if(isNull(holds) AND {}, 0, holds)", self.is_not_numeric())))
+        Some(bind("holds", &verdict, &format!("if(isNull(holds) AND {is_incomparable}, 0, holds)")))
     }
 
+    /// A plain number has no unit, and so never passes.
     fn compare_amount(self, operator: &str, limit: Amount, parameters: &mut Parameters) -> String {
-        let mut units = Vec::new();
+        let verdict = format!(
+            "multiIf(amount.1 = {}, amount.2 {operator} {}, amount.1 != {UNREADABLE_KIND} OR {} OR {}, 0, NULL)",
+            amount_kind(limit.kind),
+            parameters.double(limit.quantity),
+            self.is_integer(),
+            self.is_decimal()
+        );
+        bind("amount", &self.amount(parameters), &verdict)
+    }
+
+    /// A pair: the [kind](NumberKind) of a text that is one number with a unit, and its quantity. Any other has [`UNREADABLE_KIND`].
+    ///
+    /// The quantity has the bits that [`Amount::parse`] gives. Both round the exact product of the digits and the scaled unit once.
+    pub(crate) fn amount(self, parameters: &mut Parameters) -> String {
+        let mut kinds = Vec::new();
         let mut factors = Vec::new();
         for unit in UNITS {
-            if let Some(amount) = Amount::parse(&format!("1{unit}")).filter(|amount| amount.kind == limit.kind) {
-                units.push(unit);
-                factors.push(amount.quantity);
-            }
+            let amount = Amount::parse(&format!("1{unit}")).expect("it is a unit");
+            kinds.push(amount_kind(amount.kind));
+            factors.push(amount.quantity);
         }
         let text = self.text;
-        let units = parameters.texts(units);
-        let factors = parameters.list("Float64", factors);
-        let quantity = format!(
-            "toFloat64OrNull(extract({text}, '^([0-9]{{1,9}}(?:[.][0-9]{{1,9}})?)[A-Za-z]+$')) \
-             * nullIf({factors}[indexOf({units}, extract({text}, '[A-Za-z]+$'))], 0)"
+        let unit = format!("trimLeft({text}, '0123456789. ')");
+        let index = format!("indexOf({}, {unit})", parameters.texts(UNITS));
+        let digits = format!("trimRight(substring({text}, 1, length({text}) - length({unit})))");
+        let places = "if(position(digits, '.') = 0, 0, length(digits) - position(digits, '.'))";
+        let factor =
+            format!("({}[{index}] * toFloat64({SCALE}) / intExp10({places}))", parameters.list("UInt64", factors));
+        let quantity = format!("(toUInt64OrZero(replaceOne(digits, '.', '')) * factor / {SCALE})");
+        let is_exact = format!(
+            "factor > 0 AND factor = trunc(factor) AND {quantity} < {QUANTITY_MAX} AND length(digits) <= 15 \
+             AND match(digits, '^[0-9]+(?:[.][0-9]{{1,9}})?$')"
         );
-        // The scan may round the product differently.
-        let margin = parameters.double(1.0 + limit.quantity.abs() * 1e-9);
-        let limit = parameters.double(limit.quantity);
-        bind(
-            "quantity",
-            &quantity,
-            &format!("if(abs(quantity - {limit}) > {margin}, quantity {operator} {limit}, NULL)"),
-        )
+        let kind = format!("toUInt8(if({is_exact}, {}[{index}], {UNREADABLE_KIND}))", parameters.list("UInt8", kinds));
+        bind("digits", &digits, &bind("factor", &factor, &format!("({kind}, {quantity})")))
     }
 
-    /// Only IPv4 addresses in their usual spelling are decided.
-    fn in_range(self, range: &IpRange, parameters: &mut Parameters) -> Option<String> {
+    /// Only addresses in their usual spelling are decided.
+    fn in_range(self, range: &IpRange, parameters: &mut Parameters) -> String {
         let text = self.text;
-        let address = format!("toIPv4OrDefault({text})");
-        let is_within = match range.first() {
-            IpAddr::V4(first) => {
-                let IpAddr::V4(last) = range.last() else { return None };
-                let first = parameters.number("UInt32", first.to_bits());
-                format!("toUInt32({address}) BETWEEN {first} AND {}", parameters.number("UInt32", last.to_bits()))
-            }
-            IpAddr::V6(_) => "0".to_owned(),
-        };
-        Some(format!("multiIf(toString({address}) = {text}, {is_within}, match({text}, '^[0-9A-Fa-f.:]+$'), NULL, 0)"))
+        let [first, last] = [range.first(), range.last()].map(|address| parameters.text(&address.to_string()));
+        let address = format!("toIPv6OrDefault({text})");
+        let mut is_within = format!("{address} BETWEEN toIPv6({first}) AND toIPv6({last})");
+        // ClickHouse keeps an IPv4 address as the IPv6 address that maps it.
+        if range.first().is_ipv6() {
+            is_within += &format!(" AND {address} NOT BETWEEN toIPv6('0.0.0.0') AND toIPv6('255.255.255.255')");
+        }
+        let is_usual =
+            format!("toString({address}) = if(position({text}, ':') = 0, concat('::ffff:', {text}), lower({text}))");
+        format!("multiIf({is_usual}, {is_within}, match({text}, '{MAYBE_IPV6}'), NULL, 0)")
     }
 
     fn search(self, filter: &Filter, parameters: &mut Parameters) -> Option<String> {
@@ -157,6 +179,34 @@ impl<'a> Scalar<'a> {
         Some(format!(
             "if({is_string} OR {text} IN ('true', 'false') OR toString(toInt64OrZero({text})) = {text}, {verdict}, NULL)"
         ))
+    }
+}
+
+/// The verdict of whether a text has an address of a range somewhere; see [`IpRange`] for how one is delimited.
+pub(crate) fn address_verdict(text: &str, range: &IpRange, parameters: &mut Parameters) -> String {
+    let core = r"[0-9][.][0-9]+[.][0-9]+[.][0-9]|::|(?::[0-9A-Fa-f]+){6}";
+    // A character beyond ASCII and Hangul may continue a word, and so a run.
+    let around = r"[0-9A-Za-z.:\x{80}-\x{abff}\x{d7a4}-\x{10ffff}]*";
+    let runs = format!("extractAll({text}, {})", parameters.text(&format!("{around}(?:{core}){around}")));
+    // Any run that is no IPv6 address may have an IPv4 one between its colons.
+    let parts = format!(
+        "multiIf(length(run) != lengthUTF8(run), [{DOUBT}], match(run, '{MAYBE_IPV6}'), [run], splitByChar(':', run))"
+    );
+    let candidates = format!("arrayMap(part -> trimBoth(part, '.'), arrayFlatten(arrayMap(run -> {parts}, {runs})))");
+    let verdict = Scalar::string("candidate").in_range(range, parameters);
+    for_any("candidate", &candidates, &format!("if(candidate = {DOUBT}, NULL, {verdict})"))
+}
+
+/// The verdict for an array, given that for its element `name`. One match is enough.
+pub(crate) fn for_any(name: &str, array: &str, verdict: &str) -> String {
+    // A doubt ranks between a mismatch and a match.
+    format!("intDiv(nullIf(arrayMax({name} -> ifNull(2 * ({verdict}), 1), {array}), 1), 2)")
+}
+
+fn amount_kind(kind: AmountKind) -> u8 {
+    match kind {
+        AmountKind::Duration => NumberKind::Duration as u8,
+        AmountKind::Size => NumberKind::Size as u8,
     }
 }
 

@@ -3,6 +3,8 @@
 use crate::limits::{NUMBERS_PER_PARAMETER_MAX, PARAMETER_BYTES_MAX, PARAMETERS_MAX, STATEMENT_BYTES_MAX};
 use std::fmt::Display;
 
+/// Stands in SQL for a value that only the scan can read; see [`token`](crate::token).
+pub(crate) const DOUBT: &str = "'?'";
 /// The last time that is sent as a bound, in 2096. Later ones overflow ClickHouse's dates, and no record has one.
 const NANOS_MAX: i64 = 4_000_000_000_000_000_000;
 
@@ -96,6 +98,14 @@ impl Parameters {
 /// The SQL for `body`, in which `name` stands for `value`. Unlike with an alias, ClickHouse analyses that value only once.
 pub(crate) fn bind(name: &str, value: &str, body: &str) -> String {
     format!("arrayMap({name} -> {body}, [{value}])[1]")
+}
+
+/// Like [`bind`], for an `expression` that reads the column `body` in some of its branches.
+///
+/// ClickHouse computes what does not depend on a lambda's variables beforehand, for all rows; see
+/// findings/clickhouse-lambda-runs-guarded-branch.sh. So the column becomes a variable too.
+pub(crate) fn bind_with_body(name: &str, value: &str, expression: &str) -> String {
+    format!("arrayMap(({name}, body) -> {expression}, [{value}], [body])[1]")
 }
 
 /// Escapes all but letters and digits, which suits a text alone and within a list, and leaves no line break.

@@ -1,17 +1,21 @@
 //! What a query asks a database to aggregate, and what it gets back; see [`ExternalPages::summarize`](crate::ExternalPages::summarize).
 
-use model::{Field, TimeRange};
+use model::{DerivedField, Field, Filter, TimeRange};
 
 /// The bits after the point that each further piece of [`Numbers::sum`] holds.
 pub const SUM_PIECE_BITS: i32 = 50;
 
 /// How records are grouped, and what is computed for each group.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub struct SummaryRequest {
     /// The fields that are read from a group's record. Its time is that of one of the group; its other fields are arbitrary.
     pub fields: Vec<Field>,
-    /// The labels of LogQL's `| json` that are read from that record's body.
-    pub json_labels: Vec<Box<str>>,
+    /// Further fields that tell groups apart. The body of a group's record is then a JSON object with a member for each that it has.
+    pub derived_groups: Vec<DerivedField>,
+    /// The fields that hide the attributes of their names from `conditions` and `measures`.
+    pub derived: Vec<DerivedField>,
+    /// Only matches that also pass these are aggregated.
+    pub conditions: Vec<Filter>,
     /// Whether spans without a parent are in other groups than those with one.
     pub separates_roots: bool,
     /// Whether that record has the time, the duration and the trace of the group's slowest span.
@@ -36,6 +40,8 @@ pub struct Measure {
 pub enum Aggregation {
     /// The exact sum.
     Sum,
+    /// The sum of the lengths of the body, in bytes.
+    Length,
     /// The least and the greatest, as two values.
     Extremes,
     /// All values. Those of a large group are rounded by up to 0.2 %.
@@ -66,6 +72,10 @@ pub enum NumberKind {
     Int,
     /// A finite double.
     Double,
+    /// A text with a unit of time. Its number is in nanoseconds.
+    Duration,
+    /// A text with a unit of size. Its number is in bytes.
+    Size,
 }
 
 /// The result of a [`Measure`].
@@ -89,6 +99,21 @@ impl Measure {
 }
 
 impl Numbers {
+    /// Values that stand for those of `records` records, each with its count. Those of a sum have only its count and its total.
+    #[expect(clippy::cast_precision_loss, reason = "the total is rounded to a double")]
+    pub fn weighted_values(&self, records: u64) -> Vec<(f64, u64)> {
+        if !self.values.is_empty() {
+            return self.values.clone();
+        }
+        let unit = 2_f64.powi(-SUM_PIECE_BITS);
+        let [whole, first, second] = self.sum.map(|piece| piece as f64);
+        let mut values = vec![(whole + (first + second * unit) * unit, 1)];
+        if records > 1 {
+            values.push((0.0, records - 1));
+        }
+        values
+    }
+
     /// The values of a field of integers, each with its number of records.
     #[expect(clippy::cast_possible_truncation, reason = "the values are whole, and below 2^53")]
     pub fn integers(&self) -> impl Iterator<Item = (i64, u64)> {

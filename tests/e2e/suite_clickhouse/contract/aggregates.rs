@@ -12,29 +12,79 @@ use std::sync::Arc;
 use tests::environment::{rounds, series_seed};
 
 /// As JSON, separated by `|`.
-const VALUES: &str = r#"0|-0|1|1.0|1e0|7|-7|200|418|"418"|"0418"|"+7"|"C:\\"|"a, b"|"-"|"7-"|"nan"|0.1|0.3|2.50|-0.0|1e-20|0.000000000000000000017|123456.789|0.1234567890123456789|9007199254740993|99999999999999999999|true|null|""|"a"|"A b"|"a\nb"|"a\"b"|"결제 실패"|"é a"|"\uacb0"|"12ms"|"1.5s"|"2KiB"|"10.0.0.7"|"::ffff:10.0.0.7"|"x a=7"|[7,418]|[]|{"b":7}|{"b":1.0,"b":418}|{"a":200}|[{"b":1}]|{ "b" : 7 }"#;
-const KEYS: [&str; 7] = ["a", "a", "b", "a.b", "xa", r"\u0061", "값"];
-const FIELDS: [&str; 8] = ["body.a", "body.a", "body.b", "body.a.b", "body.값", "a", "b", "a.b"];
+const VALUES: &str = r#"0|-0|1|1.0|1e0|7|-7|200|418|"418"|"0418"|"+7"|"C:\\"|"a, b"|"-"|"7-"|"nan"|0.1|0.3|2.50|-0.0|1e-20|0.000000000000000000017|123456.789|0.1234567890123456789|9007199254740993|99999999999999999999|true|null|""|"a"|"A b"|"a\nb"|"a\"b"|"결제 실패"|"é a"|"\uacb0"|"12ms"|"1.5s"|"2KiB"|"10.0.0.7"|"::ffff:10.0.0.7"|"x a=7"|[7,418]|[]|{"b":7}|{"b":1.0,"b":418}|{"a":200}|[{"b":1}]|{ "b" : 7 }|"1.234567891s"|"350 µs"|"0.1h"|"1m30s"|"3Mi"|"0.0001KiB"|"NaN"|"1.5\u00b5s"|"a…"|"“7”→a🙂"|"é10.0.0.7"|"10.0.0.7…"|"12kB"|"2001:db8::7"|"2001:DB8:0::7"|"[10.0.0.7]:80"|"at 10.0.0.07."|"v10.0.0.7"|"a {}"|"stdout"|0.30000000000000000001|[12345678901234567890]|["a","A b"]|[1.0,"12ms"]"#;
+const KEYS: &str = r"a a a a b b b a.b a_b a-b xa \u0061 값 0 msg msg message formattedMessage event log stream";
+const FIELDS: [&str; 15] = [
+    "body.a",
+    "body.a",
+    "body.b",
+    "body.a.b",
+    "body.값",
+    "body.a.0",
+    "body.a.1.b",
+    "body.a.a.b",
+    "a",
+    "a",
+    "b",
+    "a.b",
+    "a.0",
+    "a.a.b",
+    "message",
+];
 /// Separated by `;`.
-const CONDITIONS: &str = r#"=418;=1;=0;=a;=true;=0.3;=2.5;="";>7;>=7;<0.3;<=0.1;>10ms;<=1500ms;>1KiB;:*;:a;:418;:1.0;:"a b";:결제;:*1*;:/^\d+$/;:/a.b/;:/\ba\b/;:/(?i)^a\s|[가-힣]{2}/;:/^(1|20)?0*$/;:10.0.0.0/8"#;
-const TERMS: [&str; 9] = ["418", "7", "2.5", "결제", "\"a b\"", "1*s", r"/a=\d+ /", r"/\w+ms/", "message:a"];
+const CONDITIONS: &str = r#"=418;=1;=0;=a;=true;=0.3;=2.5;="";>7;>=7;<0.3;<=0.1;>10ms;<=1500ms;>1KiB;:*;:a;:418;:1.0;:"a b";:결제;:*1*;:/^\d+$/;:/a.b/;:/\ba\b/;:/(?i)^a\s|[가-힣]{2}/;:/^(1|20)?0*$/;:10.0.0.0/8;:2001:db8::/32;:[1 TO 7];:[1ms TO 2s];>=12ms; in (a, 7)"#;
+const TERMS: [&str; 14] = [
+    "/^a$/",
+    "body:/ms$/",
+    "body:10.0.0.0/8",
+    "body:10.0.0.7/32",
+    "body:2001:db8::/32",
+    "418",
+    "7",
+    "2.5",
+    "결제",
+    "\"a b\"",
+    "1*s",
+    r"/a=\d+ /",
+    r"/\w+ms/",
+    "message:a",
+];
 const FUNCTIONS: [&str; 8] = ["sum", "avg", "min", "max", "p50", "p95", "count", "count_distinct"];
 
-fn pick<'a>(random: &mut Rng, choices: impl IntoIterator<Item = &'a str>) -> &'a str {
+pub(super) fn pick<'a>(random: &mut Rng, choices: impl IntoIterator<Item = &'a str>) -> &'a str {
     random.choice(Vec::from_iter(choices)).unwrap()
 }
 
-fn draw_members(random: &mut Rng) -> Vec<(&'static str, &'static str)> {
-    (0..random.usize(..4)).map(|_| (pick(random, KEYS), pick(random, VALUES.split('|')))).collect()
+/// JSON with lists and objects down to this depth, besides those of [`VALUES`].
+fn draw_value(random: &mut Rng, depth: usize) -> String {
+    match random.u8(..8) {
+        0 if depth > 0 => {
+            let elements = Vec::from_iter((0..random.usize(..4)).map(|_| draw_value(random, depth - 1)));
+            format!("[{}]", elements.join(","))
+        }
+        1 | 2 if depth > 0 => {
+            let members = draw_members(random, depth - 1).into_iter().map(|(key, value)| format!("\"{key}\":{value}"));
+            format!("{{{}}}", Vec::from_iter(members).join(","))
+        }
+        _ => pick(random, VALUES.split('|')).to_owned(),
+    }
 }
 
-fn draw_record(random: &mut Rng) -> Record {
+fn draw_members(random: &mut Rng, depth: usize) -> Vec<(&'static str, String)> {
+    (0..random.usize(..4)).map(|_| (pick(random, KEYS.split(' ')), draw_value(random, depth))).collect()
+}
+
+pub(super) fn draw_record(random: &mut Rng) -> Record {
     let mut record = order(random.i64(0..1_000));
     record.position.time = Timestamp(NOW.0 - random.i64(0..300_000_000_000));
-    let members = draw_members(random);
+    let members = draw_members(random, 3);
     let colon = pick(random, [":", ":", ": ", " : "]);
     let json = Vec::from_iter(members.iter().map(|(key, value)| format!("\"{key}\"{colon}{value}"))).join(",");
-    let logfmt = Vec::from_iter(members.iter().map(|(key, value)| format!("{key}={value}"))).join(" ");
+    let mut words = Vec::from_iter(members.iter().map(|(key, value)| format!("{key}={value}")));
+    if random.u8(..3) == 0 {
+        words.insert(random.usize(..=words.len()), pick(random, ["a", "b", "ok"]).to_owned());
+    }
+    let logfmt = words.join(" ");
     record.body = match random.u8(..12) {
         0 => text(&format!(" {{{json}}}\n")),
         1 => text(&format!("{{{json}")),
@@ -44,7 +94,7 @@ fn draw_record(random: &mut Rng) -> Record {
         _ => text(&format!("{{{json}}}")),
     };
     let attributes =
-        draw_members(random).into_iter().map(|(key, value)| (key.into(), model::json::build(value).unwrap()));
+        draw_members(random, 2).into_iter().map(|(key, value)| (key.into(), model::json::build(&value).unwrap()));
     record.attributes = attributes.collect();
     record
 }
@@ -67,17 +117,35 @@ fn draw_pipe(random: &mut Rng) -> String {
     format!("stats {first} as x, {second} as y, max(time) by {group}{}", pick(random, ["", ", 2m"]))
 }
 
-/// A pipe that runs in the collector, which then fetches only some columns.
-fn draw_step(random: &mut Rng) -> String {
-    match random.u8(..4) {
-        0 => "parse json".to_owned(),
-        1 => "parse logfmt".to_owned(),
-        2 => format!(
-            "parse regex /(?P<b>[0-9a]+)/ from {}",
-            pick(random, FIELDS.into_iter().chain(["message", "trace_id"]))
+fn draw_parser(random: &mut Rng) -> String {
+    let regexes = [
+        "(?P<b>[0-9a]+)",
+        r"a.?[=:](?P<a>\S*?)(?: |,|$)",
+        r"(?:(?P<a>\d+)|(?P<b>[a-z]))+\b",
+        "(?i)(?P<a>a|a b)(?P<b>.*)",
+    ];
+    match random.u8(..5) {
+        0 | 1 => "parse json".to_owned(),
+        2 => "parse logfmt".to_owned(),
+        3 => format!("parse regex /{}/", pick(random, regexes)),
+        _ => format!(
+            "parse regex /{}/ from {}",
+            pick(random, regexes),
+            pick(random, FIELDS.into_iter().chain(["trace_id"]))
         ),
-        _ => format!("parse json | where {}", draw_filter(random)),
     }
+}
+
+/// Some pipes that look at one record at a time.
+fn draw_steps(random: &mut Rng) -> String {
+    let mut steps = vec![draw_parser(random)];
+    if random.u8(..4) == 0 {
+        steps.push(draw_parser(random));
+    }
+    if random.bool() {
+        steps.push(format!("where {}", draw_filter(random)));
+    }
+    steps.join(" | ")
 }
 
 /// Returns the result, and the number of rows that were fetched for it.
@@ -105,6 +173,10 @@ fn random_filters_and_pipes_agree_after_deletes_and_late_data() {
     shards.snapshot().delete_external(&[(CollectorId(2), deleted)].into(), TimeRange::ALL).unwrap();
     let snapshot = shards.snapshot();
     let embedded = build_snapshot(&shards.records);
+    let known_failures = shards.failed_statements();
+    for text in ["body.a=7", "body.a:*2345678*", "body.a.b>=7", "message:a", "body:10.0.0.0/8", "a.b:a"] {
+        shards.check(&snapshot, &search_lang::parse(text, NOW).unwrap());
+    }
     for _ in 0..rounds(15, 400) {
         let text = draw_filter(&mut random);
         // The naive reference lacks these two, so those are compared only with the embedded store.
@@ -113,12 +185,22 @@ fn random_filters_and_pipes_agree_after_deletes_and_late_data() {
         }
         let filter = pick(&mut random, [text.as_str(), &text, "*"]);
         let pipe = draw_pipe(&mut random);
-        for query in [format!("{filter} | {pipe}"), format!("{filter} | {} | {pipe}", draw_step(&mut random))] {
+        // After `parse`, ClickHouse aggregates only what is not read from the body.
+        let of_attributes = pipe.replace("body.", "");
+        let after_steps =
+            format!("{} | {}", draw_steps(&mut random), pick(&mut random, [&*pipe, &of_attributes, &of_attributes]));
+        for query in [format!("{filter} | {pipe}"), format!("{filter} | {after_steps}")] {
             let [found, wanted] = [&snapshot, &embedded].map(|store| run(store, &query).0);
             assert_eq!(exact(&found.rows), exact(&wanted.rows), "{query}");
             assert_eq!(found.matched, wanted.matched, "{query}");
+            assert_eq!(shards.failed_statements(), known_failures, "{query}");
         }
     }
+
+    // A copy of this line for each of its elements would exceed the memory of a query.
+    let long_list = format!(r#"{{"a":[{}7]}}"#, "1,".repeat(100_000));
+    shards.store("shop", 1, vec![Record { body: text(&long_list), ..order(1) }]);
+    shards.check(&shards.snapshot(), &search_lang::parse("body.a=7", NOW).unwrap());
 }
 
 #[test]
@@ -177,10 +259,10 @@ fn a_pipe_in_the_collector_fetches_only_the_columns_that_it_reads() {
     let snapshot = shards.snapshot();
     let embedded = build_snapshot(&shards.records);
     for (query, large_count) in [
-        ("* | stats avg(wait)", 0),
-        ("* | parse regex /(?P<number>[0-9]+)/ from wait | top 3 by number", 0),
-        ("* | parse logfmt | stats count() by order, wait", 1),
-        ("* | parse logfmt | stats count_distinct(stack) by order", 2),
+        ("* | fields wait | stats avg(wait)", 0),
+        ("* | parse regex /(?P<number>[0-9]+)/ from wait | fields number | top 3 by number", 0),
+        ("* | parse logfmt | fields order, wait | stats count() by order, wait", 1),
+        ("* | parse logfmt | fields stack, order | stats count_distinct(stack) by order", 2),
     ] {
         let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
         let request = PipelineRequest { filter, pipes, range: TimeRange::ALL, rows_max: 10, now: NOW };

@@ -1,15 +1,16 @@
-//! Summarises the unwrapped values of one cell in bounded memory, for a query whose samples do not all fit.
+//! Summarises the unwrapped values of one cell for a query whose samples do not all fit, or that a database has rounded.
 //!
 //! Always true: first and last values are exact, variances are exact but for rounding, and quantiles are within 1 %.
 //! A window whose cells have few values each has exact quantiles too.
 //!
 //! Start at [`slide_summaries`].
 
-use super::windows::{Cell, Sample, exact_quantile};
+use super::windows::{Cell, Sample, Windows, exact_quantile};
 use crate::quantile_sketch::QuantileSketch;
 use crate::scan::HeldMemory;
 use filter::{Number, QueryGuard, Stop};
 use logql::Statistic;
+use std::collections::BTreeMap;
 
 /// Up to this many values take less memory than a sketch of them.
 const LISTED_VALUES_MAX: usize = 256;
@@ -85,6 +86,28 @@ impl CellSamples {
         }
         self.sketch.get_or_insert_with(|| Box::new(QuantileSketch::new())).add(Number::Double(value), held)
     }
+
+    /// Adds a value that a database has rounded, for a quantile.
+    pub(super) fn add_rounded(&mut self, value: f64, count: u64, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
+        let sketch = self.sketch.get_or_insert_with(|| Box::new(QuantileSketch::new()));
+        sketch.add_repeated(Number::Double(value), count, held)
+    }
+}
+
+/// The summary for a quantile of each cell that has some of these samples. It lists them all, in the memory that was charged for them.
+pub(super) fn list_samples(samples: Vec<Sample>, windows: Windows) -> BTreeMap<Cell, CellSamples> {
+    let mut cells = BTreeMap::new();
+    for sample in samples {
+        let (position, value) = sample;
+        let cell = windows.cell(position.time.0).expect("a sample is in some window");
+        let summary = cells.entry(cell).or_insert_with(|| CellSamples::new(sample));
+        if value.is_nan() {
+            summary.nan_count += 1;
+        } else {
+            summary.listed.push(value);
+        }
+    }
+    cells
 }
 
 /// True unless the statistic depends on the order of all samples.

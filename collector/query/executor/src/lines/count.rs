@@ -2,25 +2,28 @@
 //!
 //! There are four ways, from the fastest: rollups, where they know the filter and the labels; the columns of the labels,
 //! where the plan has no steps; the columns of shredded lines, where they can run the steps; and otherwise the entry of
-//! each match.
+//! each match. A database first aggregates as many of its lines as it can; see [`summary`](super::summary).
 //!
 //! A statistic keeps every sample. If those do not fit, the records are read again into a summary for each cell.
 
-use super::cell_samples::{CellSamples, can_be_summarized, slide_summaries};
+use super::cell_samples::{CellSamples, can_be_summarized, list_samples, slide_summaries};
 use super::label_columns::{LabelColumns, SelectedMatches};
+use super::summary::{Planner, SummaryPlan, measured_samples};
 use super::windows::{Cell, Sample, WindowStats, Windows, compute_statistic, slide, slide_samples};
 use super::{LineSteps, label_columns, label_keys};
 use crate::limits::{ENTRY_BYTES, PIPES_GRACE};
 use crate::pipeline::{self, View, load_fields, position_in};
 use crate::rollups::{self, CountedGroups};
-use crate::scan::{Accumulator, HeldMemory, Matches, ParallelAccumulator, Scan, SummaryAccumulator, Window};
+use crate::scan::{Accumulator, HeldMemory, Matches, ParallelAccumulator, Progress, Scan, SummaryAccumulator, Window};
 use crate::work::Work;
 use basics::{Reservation, TextHash};
 use engine::KeyLocation;
 use filter::{CompiledFilter, CutShort, QueryError, QueryGuard, Stop};
-use logql::{Grouping, Keys, LabelKind, LabelSource, LogQuery, Plan, RangeFunction, Statistic, stream_labels};
-use model::{Field, LabelSet, Level, Severity, TimeRange, UNNAMED_SERVICE};
-use record_store::{GroupSummary, RecordColumns, Snapshot, SummaryRequest, TimeSlots};
+use logql::{
+    Grouping, Keys, LabelKind, LabelSource, LogQuery, Plan, RangeFunction, Statistic, Unwrapped, stream_labels,
+};
+use model::{Field, Filter, LabelSet, Level, Severity, TimeRange, UNNAMED_SERVICE};
+use record_store::{GroupSummary, RecordColumns, Snapshot, TimeSlots};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
@@ -142,10 +145,7 @@ fn count_once(
     let mut total = Counter::new(request, summarized)?;
     let counted = total.take_rollups(&mut scan, guard);
     let make = || Counter::new(request, summarized);
-    let (of_database, first) = match total.summary_request(snapshot, guard) {
-        Some(summary) => scan.summarize(&summary, &total.slots(), guard, make)?,
-        None => Default::default(),
-    };
+    let (of_database, first) = total.summarize(snapshot, &mut scan, guard)?;
     let (mut outputs, second) = scan.in_any_order(guard, make)?;
     outputs.extend(of_database);
     let mut progress = first.and(second);
@@ -198,7 +198,10 @@ fn finish(
     for (labels, (mut cells, mut samples, mut summaries)) in joined {
         let mut values = Vec::new();
         if let RangeFunction::OfEach(statistic) = request.function {
-            // One of the two lists is empty.
+            // A series has both only if a database has rounded some of its values. One of the two lists is empty after this.
+            if !summaries.is_empty() {
+                summaries.extend(list_samples(std::mem::take(&mut samples), request.windows));
+            }
             slide_summaries(&mut summaries, statistic, guard, |window, found| {
                 result.is_approximate |= found.is_approximate;
                 push_value(&mut values, request, held, guard, window, WindowStats::from_value(found.value))
@@ -317,16 +320,27 @@ impl Table {
 
     fn add_sample(&mut self, series: usize, cell: Cell, sample: Sample, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         if let Some(statistic) = self.summarized {
-            let summaries = &mut self.lines[series].summaries;
-            if !summaries.contains_key(&cell) {
-                held.take(4 * size_of::<CellSamples>() as u64)?;
-            }
-            return summaries.entry(cell).or_insert_with(|| CellSamples::new(sample)).add(sample, statistic, held);
+            return self.cell_samples(series, cell, sample, held)?.add(sample, statistic, held);
         }
         // The list grows by doubling, and is copied when the workers' tables are joined.
         held.take(4 * size_of::<Sample>() as u64)?;
         self.lines[series].samples.push(sample);
         Ok(())
+    }
+
+    /// The summary of a cell that `sample` is about to be added to.
+    fn cell_samples(
+        &mut self,
+        series: usize,
+        cell: Cell,
+        sample: Sample,
+        held: &mut HeldMemory<'_>,
+    ) -> Result<&mut CellSamples, Stop> {
+        let summaries = &mut self.lines[series].summaries;
+        if !summaries.contains_key(&cell) {
+            held.take(4 * size_of::<CellSamples>() as u64)?;
+        }
+        Ok(summaries.entry(cell).or_insert_with(|| CellSamples::new(sample)))
     }
 }
 
@@ -346,6 +360,8 @@ struct Counter<'a> {
     sources: Vec<(&'a str, LabelSource)>,
     /// The fields that they are read from.
     fields: Vec<Field>,
+    /// How the numbers that a database has measured become samples.
+    unwrapped: Option<Unwrapped>,
     table: Table,
 }
 
@@ -366,7 +382,7 @@ impl<'a> Counter<'a> {
         let needs_lines = matches!(request.function, RangeFunction::Bytes | RangeFunction::BytesRate);
         let columns = label_columns(request.plan, (!needs_lines).then_some(request.grouping))?;
         let table = Table { summarized, ..Table::default() };
-        Ok(Counter { request, steps: LineSteps::new(request.plan)?, columns, sources, fields, table })
+        Ok(Counter { request, steps: LineSteps::new(request.plan)?, columns, sources, fields, unwrapped: None, table })
     }
 
     fn needs_entries(&self) -> bool {
@@ -379,36 +395,35 @@ impl<'a> Counter<'a> {
 
     fn slots(&self) -> TimeSlots {
         let windows = self.request.windows;
-        TimeSlots::dividing(windows.range().end, [windows.step, windows.length])
+        // An instant query has a step too, which would divide its one window for nothing.
+        let step = if windows.count > 1 { windows.step } else { windows.length };
+        TimeSlots::dividing(windows.range().end, [step, windows.length])
     }
 
-    /// How a database groups the lines of a `| json` by all labels that are read; `None` for other plans.
-    fn summary_request(&self, snapshot: &Snapshot, guard: &QueryGuard) -> Option<SummaryRequest> {
-        let steps = &self.columns.as_ref()?.steps;
-        let needs_order = matches!(self.request.function, RangeFunction::OfEach(_));
-        if !snapshot.has_external() || needs_order || steps.grouped.is_none() || !steps.is_plain_json() {
-            return None;
+    /// Removes from the scan the lines that a database aggregates, and returns their table if it did.
+    fn summarize(
+        &self,
+        snapshot: &Snapshot,
+        scan: &mut Scan,
+        guard: &QueryGuard,
+    ) -> Result<(Option<Table>, Progress), QueryError> {
+        // `take_rollups` has the database count lines that need no entries.
+        if (self.counts_lines() && !self.needs_entries()) || !scan.can_summarize() {
+            return Ok(Default::default());
         }
-        // An attribute or a stream may have a label of the same name, which then hides the parsed one.
-        let known =
-            |label: &str| self.sources.iter().find(|(name, _)| *name == label).map(|(_, source)| source.clone());
-        let names =
-            steps.labels.iter().map(|name| &**name).filter(|name| known(name).is_none() && !name.starts_with("__"));
-        let keys = label_keys(snapshot, names, self.request.windows.range(), guard)
-            .ok()
-            .filter(|keys| !keys.has_too_many())?;
-        let mut request = SummaryRequest::default();
-        for label in &steps.labels {
-            match known(label).unwrap_or_else(|| keys.source(label)) {
-                LabelSource::Service => request.fields.push(Field::Service),
-                LabelSource::Level => request.fields.push(Field::Level),
-                LabelSource::Fields(fields) => {
-                    request.fields.extend(fields);
-                    request.json_labels.push(label.clone());
-                }
+        let Some(planner) = Planner::new(snapshot, self.request, guard) else { return Ok(Default::default()) };
+        if let Some(fields) = planner.fields() {
+            scan.sources.keep_fields(&fields);
+        }
+        for SummaryPlan { request, steps, unwrapped } in planner.plans() {
+            let steps = LineSteps::new(&Plan { filter: Filter::All, steps })?;
+            let counter = Counter { steps, unwrapped, ..Counter::new(self.request, self.table.summarized)? };
+            let (table, progress) = scan.summarize(&request, &self.slots(), guard, || Ok(counter))?;
+            if table.is_some() {
+                return Ok((table, progress));
             }
         }
-        Some(request)
+        Ok(Default::default())
     }
 
     /// Removes from the scan the row groups whose rollups answer the request.
@@ -574,23 +589,37 @@ impl<'a> Counter<'a> {
                 | RangeFunction::Max
                 | RangeFunction::OfEach(_) => entry.sample,
             };
-            let Some(value) = value else { continue };
+            let summary = summaries.get(row);
+            let measured = summary.filter(|summary| !summary.numbers.is_empty());
+            let samples = match (measured, value) {
+                (Some(summary), _) => &measured_samples(summary, self.unwrapped)[..],
+                (None, Some(value)) => &[(value, summary.map_or(1, |summary| summary.records))],
+                (None, None) => &[],
+            };
+            if samples.is_empty() {
+                continue;
+            }
             let labels = entry.labels().filter(|(name, _, kind)| match grouping {
                 Grouping::By(names) => names.iter().any(|kept| **kept == **name),
                 Grouping::Without(names) => names.iter().all(|left_out| **left_out != **name),
                 Grouping::Streams => *kind == LabelKind::Stream,
             });
             let series = self.table.series(labels.map(|(name, value, _)| (name, value)), held, guard)?;
-            if let RangeFunction::OfEach(_) = function {
-                self.table.add_sample(series, cell, (record.position, value), held)?;
-            } else {
-                self.table.add_repeated(
-                    series,
-                    cell,
-                    value,
-                    summaries.get(row).map_or(1, |summary| summary.records),
-                    held,
-                )?;
+            let is_rounded = measured.is_some_and(|summary| summary.numbers[0].is_rounded);
+            for &(value, count) in samples {
+                let sample = (record.position, value);
+                match function {
+                    RangeFunction::OfEach(_) if is_rounded => {
+                        self.table.cell_samples(series, cell, sample, held)?.add_rounded(value, count, held)?;
+                    }
+                    RangeFunction::OfEach(_) => {
+                        for _ in 0..count {
+                            guard.spend(WORK_PER_LINE)?;
+                            self.table.add_sample(series, cell, sample, held)?;
+                        }
+                    }
+                    _ => self.table.add_repeated(series, cell, value, count, held)?,
+                }
             }
         }
         Ok(())
@@ -611,7 +640,19 @@ impl SummaryAccumulator for Counter<'_> {
         held: &mut HeldMemory<'_>,
         guard: &QueryGuard,
     ) -> Result<(), Stop> {
-        self.add_entries(matches, &Vec::from_iter(matches.rows()), summaries, held, guard)
+        if self.needs_entries() {
+            return self.add_entries(matches, &Vec::from_iter(matches.rows()), summaries, held, guard);
+        }
+        let times = matches.columns().times()?;
+        let columns = load_fields(matches, &self.fields)?;
+        for row in matches.rows() {
+            let Some(cell) = self.request.windows.cell(times[row]) else { continue };
+            let series = self.series_of_row(columns, row, held, guard)?;
+            for (bytes, count) in measured_samples(&summaries[row], None) {
+                self.table.add_repeated(series, cell, bytes, count, held)?;
+            }
+        }
+        Ok(())
     }
 }
 

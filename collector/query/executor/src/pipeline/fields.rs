@@ -144,6 +144,6 @@ fn change_stream(record: &mut Record, change: impl FnOnce(&mut Stream)) {
 }
 
 /// A row's cell in the column, or a missing value.
-pub(crate) fn find_cell(made: &[super::view::DerivedField], field: &Field) -> Cell {
+pub(crate) fn find_cell(made: &[super::view::ComputedField], field: &Field) -> Cell {
     made.iter().find(|(made, _)| **made == *field).map_or(Cell::Missing, |(_, cell)| cell.clone())
 }

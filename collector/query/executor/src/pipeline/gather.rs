@@ -11,6 +11,7 @@ use super::groups::Groups;
 use super::precision::Precision;
 use super::sort::{Sorter, WantedRows};
 use super::step::{Reads, RowStep, run_all};
+use super::summary::{PARSE_GROUP, after_steps};
 use super::tally::Tables;
 use super::view::{Row, View};
 use super::{PipelineRequest, Plan, groups_for_pipe, rate_range};
@@ -69,15 +70,12 @@ pub(super) fn gather(
             plan.steps = feed.steps;
             return Ok((vec![feed.target], Progress { matched: feed.matched, ..progress }));
         }
-        Target::Groups(mut groups) if plan.steps.is_empty() => {
-            if let Some((summary, slots)) = groups.summary_request() {
-                let make = || Ok(Feed::new(Vec::new(), template.target()?));
-                if let (Some((target, matched)), progress) = scan.summarize(&summary, &slots, guard, make)? {
-                    targets.push(target);
-                    from_rollups = Progress { matched, ..progress };
-                }
+        Target::Groups(mut groups) => {
+            if let Some((target, progress)) = summarize(scan, &groups, &plan.step_pipes, &template, guard)? {
+                targets.push(target);
+                from_rollups = progress;
             }
-            let progress = groups.add_rollups(scan, guard);
+            let progress = if plan.steps.is_empty() { groups.add_rollups(scan, guard) } else { Progress::default() };
             if !progress.memory.is_empty() {
                 targets.push(Target::Groups(groups));
             }
@@ -87,7 +85,7 @@ pub(super) fn gather(
             from_rollups.matched = first.longest().map_or(0, |longest| scan.sources.keep_longest(longest, guard));
             from_rollups.scanned = from_rollups.matched;
         }
-        Target::Groups(_) | Target::Sort(_) | Target::First(_) => {}
+        Target::Sort(_) | Target::First(_) => {}
     }
     // Steps have caches, so each worker compiles its own.
     let verdicts = Arc::default();
@@ -102,6 +100,28 @@ pub(super) fn gather(
     progress.matched = outputs.iter().map(|(_, matched)| matched).sum();
     targets.extend(outputs.into_iter().map(|(target, _)| target));
     Ok((targets, from_rollups.and(progress)))
+}
+
+/// Removes from the scan the records that a database aggregates, and returns their target if it did.
+fn summarize(
+    scan: &mut Scan,
+    groups: &Groups,
+    step_pipes: &[Pipe],
+    template: &TargetTemplate<'_>,
+    guard: &QueryGuard,
+) -> Result<Option<(Target, Progress)>, QueryError> {
+    let Some((mut request, slots)) = groups.summary_request() else { return Ok(None) };
+    if !scan.can_summarize() {
+        return Ok(None);
+    }
+    let mut steps = Vec::new();
+    if !step_pipes.is_empty() {
+        let Some(for_records) = after_steps(request, step_pipes) else { return Ok(None) };
+        request = for_records;
+        steps.extend(RowStep::new(&PARSE_GROUP)?);
+    }
+    let (output, progress) = scan.summarize(&request, &slots, guard, || Ok(Feed::new(steps, template.target()?)))?;
+    Ok(output.map(|(target, matched)| (target, Progress { matched, ..progress })))
 }
 
 /// Merges the targets and their memory as far as the guard allows. `None` when there was no memory to start with.
@@ -227,10 +247,10 @@ impl SummaryAccumulator for Feed {
         guard: &QueryGuard,
     ) -> Result<(), Stop> {
         let columns = self.reads.load(matches)?;
-        let Feed { fields, target: Target::Groups(groups), matched, .. } = self else {
+        let Feed { steps, fields, target: Target::Groups(groups), matched, .. } = self else {
             unreachable!("only pipes that group ask for summaries")
         };
-        ChunkReader { steps: &[], fields }.read(columns, matches.list_backwards(), guard, &mut |mut chunk| {
+        ChunkReader { steps, fields }.read(columns, matches.list_backwards(), guard, &mut |mut chunk| {
             chunk.weights = chunk.rows.iter().map(|row| summaries[*row].records).collect();
             match groups {
                 Groups::Stats(stats) => stats.add(&chunk, Some(summaries), matched, guard, held),

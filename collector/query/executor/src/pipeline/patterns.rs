@@ -4,7 +4,7 @@
 //! with neither a body nor a message has none.
 
 use super::cell::Cell;
-use super::view::{DerivedField as MadeField, Row, View};
+use super::view::{ComputedField as MadeField, Row, View};
 use crate::limits::ENTRY_BYTES;
 use crate::patterns::group_shapes;
 use crate::scan::HeldMemory;

@@ -20,7 +20,7 @@ use super::chunk::Chunk;
 use super::column::{Classes, Column};
 use super::keys::{EMPTY_KEY, KeyMap, decode, in_batches, prefetch};
 use super::sort::{WantedRows, by_key};
-use super::view::{DerivedField, Row, WORK_PER_VALUE, provides};
+use super::view::{ComputedField, Row, WORK_PER_VALUE, provides};
 use crate::scan::HeldMemory;
 use aggregate::Aggregate;
 use basics::Timestamp;
@@ -63,7 +63,7 @@ impl Stats {
         let fields: Vec<Arc<Field>> = names.chain(stats).map(Arc::new).collect();
         super::check_columns(fields.iter().map(|field| &**field))?;
         let aggregates: Vec<Aggregate> = columns.iter().map(|column| Aggregate::new(&column.function)).collect();
-        let row_bytes = size_of::<Row>() + fields.len() * size_of::<DerivedField>();
+        let row_bytes = size_of::<Row>() + fields.len() * size_of::<ComputedField>();
         Ok(Stats {
             groups: groups.iter().map(|group| group.by.clone()).collect(),
             functions: columns.iter().map(|column| column.function.clone()).collect(),

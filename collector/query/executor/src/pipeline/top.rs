@@ -12,7 +12,7 @@ use super::chunk::Chunk;
 use super::keys::{KeyMap, decode, in_batches, prefetch};
 use super::precision::{Candidates, Precision};
 use super::tally::{Tables, Tally, TextBuffer};
-use super::view::{DerivedField as MadeField, Row};
+use super::view::{ComputedField as MadeField, Row};
 use crate::limits::{ENTRY_BYTES, FREQUENT_SHARE_OF_MEMORY, FREQUENT_VALUES_MAX, SPARE_CANDIDATES};
 use crate::scan::HeldMemory;
 use filter::{QueryError, QueryGuard, Stop};

@@ -16,7 +16,7 @@ use record_store::{RecordColumns, UnreadableColumn};
 use std::sync::Arc;
 
 /// A field that a pipe made, and its value.
-pub(crate) type DerivedField = (Arc<Field>, Cell);
+pub(crate) type ComputedField = (Arc<Field>, Cell);
 
 /// Where the fields that no pipe computed are.
 #[derive(Debug, Clone, Copy)]
@@ -34,7 +34,7 @@ pub(crate) enum Base<'a> {
 pub(crate) struct View<'a> {
     pub(crate) base: Base<'a>,
     pub(crate) position: Option<RecordPosition>,
-    pub(crate) made: Vec<DerivedField>,
+    pub(crate) made: Vec<ComputedField>,
     /// Fields of the base that were left out.
     pub(crate) hidden: Vec<&'a Field>,
 }
@@ -44,7 +44,7 @@ pub(crate) struct View<'a> {
 pub(crate) struct Row {
     pub(crate) position: Option<RecordPosition>,
     pub(crate) record: Option<Record>,
-    pub(crate) made: Vec<DerivedField>,
+    pub(crate) made: Vec<ComputedField>,
     /// What was charged for it.
     pub(crate) bytes: u64,
 }
@@ -222,9 +222,9 @@ pub(super) fn provides(made: &Field, field: &Field) -> bool {
 }
 
 /// The memory of a computed field.
-pub(crate) fn bytes_of_made(field: &DerivedField) -> u64 {
+pub(crate) fn bytes_of_made(field: &ComputedField) -> u64 {
     let (_, cell) = field;
-    size_of::<DerivedField>() as u64 + cell.bytes()
+    size_of::<ComputedField>() as u64 + cell.bytes()
 }
 
 impl Row {

@@ -21,19 +21,31 @@ pub trait SummaryAccumulator: ParallelAccumulator {
 }
 
 impl Scan {
-    /// Like [`Scan::read_all`], but a database aggregates as many of the records as it can.
+    /// Like [`Scan::read_all`], but a database aggregates as many of the records as it can, for the first of the requests that it supports.
     pub fn read_summarized<A: SummaryAccumulator>(
         mut self,
-        request: &SummaryRequest,
+        requests: &[SummaryRequest],
         slots: &TimeSlots,
         guard: &QueryGuard,
         make: impl Fn() -> Result<A, QueryError> + Sync,
     ) -> Result<ScanResult<A::Output>, QueryError> {
-        let (summarized, first) = self.summarize(request, slots, guard, &make)?;
+        let mut summarized = None;
+        let mut first = Progress::default();
+        for request in requests {
+            (summarized, first) = self.summarize(request, slots, guard, &make)?;
+            if summarized.is_some() {
+                break;
+            }
+        }
         let (scanned_outputs, second) = self.in_any_order(guard, make)?;
         let outputs = summarized.into_iter().chain(scanned_outputs).collect();
         let Progress { scanned, stop, memory, .. } = first.and(second);
         Ok(ScanResult { outputs, scanned, cut_short: self.cut_short(stop)?, work: self.sources.work(), memory })
+    }
+
+    /// Whether a database has some of the records, and may aggregate them.
+    pub(crate) fn can_summarize(&self) -> bool {
+        self.sources.countable().is_some()
     }
 
     /// Removes the records that a database aggregates from the scan, and returns their output if it did.

@@ -17,7 +17,7 @@ use hashbrown::HashMap;
 use model::{
     Aggregate, BinaryOperator, Filter, MetricFunction, MetricStage, SpanExpr, Spanset, TimeRange, TraceMetric, Value,
 };
-use record_store::{Aggregation, GroupSummary, Measure, Snapshot, SummaryRequest, TimeSlots};
+use record_store::{Aggregation, GroupSummary, Measure, NumberKind, Snapshot, SummaryRequest, TimeSlots};
 
 /// The other side of `&&` may be this far outside of the range, and still make its trace a candidate.
 const CANDIDATE_MARGIN: std::time::Duration = std::time::Duration::from_secs(600);
@@ -75,10 +75,10 @@ pub fn trace_metric(
             || Ok(Counter { request, condition, leaves: &leaves, reader: leaves.reader()?, table: Table::default() });
         let scan = if snapshot.has_external()
             && let Some(filter) = exact_filter(condition)
-            && let Some(summary) = summary_request(metric)
         {
             let slots = TimeSlots::dividing(windows.range().end, [windows.step, windows.length]);
-            scan_leaves(snapshot, &filter, &leaves, windows, guard)?.read_summarized(&summary, &slots, guard, make)?
+            let scan = scan_leaves(snapshot, &filter, &leaves, windows, guard)?;
+            scan.read_summarized(&summary_requests(metric), &slots, guard, make)?
         } else {
             let filter = Filter::And(needed_for(condition).into_iter().map(|needed| needed.filter).collect());
             scan_leaves(snapshot, &filter, &leaves, windows, guard)?.read_all(guard, make)?
@@ -149,28 +149,47 @@ fn exact_filter(condition: &SpanExpr) -> Option<Filter> {
     }
 }
 
-/// What a database has to compute. It measures durations, and groups by every other field that the metric reads.
-fn summary_request(metric: &TraceMetric) -> Option<SummaryRequest> {
+/// What a database may compute, the cheapest first. It measures a field, or else groups by that too.
+fn summary_requests(metric: &TraceMetric) -> Vec<SummaryRequest> {
+    let labels = Vec::from_iter(metric.labels.iter().map(|(_, value)| value));
+    let aggregation = match metric.function {
+        MetricFunction::Aggregate(Aggregate::Min | Aggregate::Max) => Aggregation::Extremes,
+        MetricFunction::Aggregate(_) | MetricFunction::Rate => Aggregation::Sum,
+        MetricFunction::Quantiles(_) => Aggregation::Values,
+        MetricFunction::Histogram => {
+            let starts = (0..=CLASS_EXPONENT_MAX).map(|exponent| (1 << exponent) + 1);
+            Aggregation::Classes([0, 1].into_iter().chain(starts).collect())
+        }
+    };
+    let measure = match &metric.of {
+        _ if metric.is_duration => Some(Measure::for_duration(aggregation)),
+        // The classes are those of whole nanoseconds.
+        SpanExpr::Field(field) if metric.function != MetricFunction::Histogram => {
+            Some(Measure { field: field.clone(), aggregation })
+        }
+        _ => None,
+    };
+    let mut requests = Vec::new();
+    if let Some(measure) = measure {
+        requests.extend(grouping_by(&labels).map(|request| SummaryRequest { measures: vec![measure], ..request }));
+    }
+    if !metric.is_duration {
+        requests.extend(grouping_by(&[labels, vec![&metric.of]].concat()));
+    }
+    requests
+}
+
+/// A request that groups by every field that some expressions read; `None` if one of them has a filter.
+fn grouping_by(expressions: &[&SpanExpr]) -> Option<SummaryRequest> {
     let mut request = SummaryRequest::default();
     let mut has_filter = false;
-    for expr in metric.labels.iter().map(|(_, value)| value).chain((!metric.is_duration).then_some(&metric.of)) {
+    for expr in expressions {
         expr.visit(&mut |expr| {
             has_filter |= matches!(expr, SpanExpr::Matches(_));
             if let SpanExpr::Field(field) = expr {
                 request.fields.push(field.clone());
             }
         });
-    }
-    if metric.is_duration {
-        request.measures.push(Measure::for_duration(match metric.function {
-            MetricFunction::Aggregate(Aggregate::Min | Aggregate::Max) => Aggregation::Extremes,
-            MetricFunction::Aggregate(_) | MetricFunction::Rate => Aggregation::Sum,
-            MetricFunction::Quantiles(_) => Aggregation::Values,
-            MetricFunction::Histogram => {
-                let starts = (0..=CLASS_EXPONENT_MAX).map(|exponent| (1 << exponent) + 1);
-                Aggregation::Classes([0, 1].into_iter().chain(starts).collect())
-            }
-        }));
     }
     (!has_filter).then_some(request)
 }
@@ -205,16 +224,20 @@ impl Table {
         let count = summary.map_or(1, |summary| summary.records);
         let labels = || metric.labels.iter().map(|(_, value)| trace.group(value, span)).collect();
         let mut total = 0;
-        let Some(durations) = summary.and_then(|summary| summary.numbers.first()) else {
+        let Some(numbers) = summary.and_then(|summary| summary.numbers.first()) else {
             let value = trace.value(&metric.of, span, &[]);
             for number in super::evaluate::elements(&value).iter().filter_map(Value::as_number) {
                 total += self.add_number(metric, labels(), step, number, count);
             }
             return total;
         };
-        let mean = [(durations.sum[0] as f64 / count as f64, count)];
-        for (nanos, count) in if durations.values.is_empty() { &mean[..] } else { &durations.values } {
-            total += self.add_number(metric, labels(), step, nanos / NANOS_PER_SECOND, *count);
+        // A text with a unit is no number here.
+        if !matches!(numbers.kind, NumberKind::Int | NumberKind::Double) {
+            return 0;
+        }
+        let unit = if metric.is_duration { NANOS_PER_SECOND } else { 1.0 };
+        for (number, count) in numbers.weighted_values(count) {
+            total += self.add_number(metric, labels(), step, number / unit, count);
         }
         total
     }

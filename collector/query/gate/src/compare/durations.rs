@@ -89,7 +89,8 @@ pub fn durations(
     let width = i64::try_from(interval.as_nanos()).unwrap_or(i64::MAX).max(1);
     let slots = TimeSlots::Even { origin: 0, width };
     let scan = Scan::new(snapshot, &request.filter, request.range.into(), guard)?;
-    let scan = scan.read_summarized(&by_class(), &slots, guard, || Ok(OverTime { width, counts: BTreeMap::new() }))?;
+    let scan =
+        scan.read_summarized(&[by_class()], &slots, guard, || Ok(OverTime { width, counts: BTreeMap::new() }))?;
     let mut found: BTreeMap<i64, Vec<u64>> = BTreeMap::new();
     for (start, counts) in scan.outputs.into_iter().flatten() {
         add_to(found.entry(start).or_insert_with(|| vec![0; CLASSES]), &counts);
@@ -112,7 +113,7 @@ pub fn slow_operations(
     let fields = vec![Field::Service, Field::Record(RecordField::Name)];
     let summary = SummaryRequest { fields, separates_roots: true, ..by_class() };
     let scan = Scan::new(snapshot, &request.filter, request.range.into(), guard)?;
-    let scan = scan.read_summarized(&summary, &TimeSlots::ONE, guard, || Ok(ByOperation::default()))?;
+    let scan = scan.read_summarized(&[summary], &TimeSlots::ONE, guard, || Ok(ByOperation::default()))?;
     let mut all: BTreeMap<(Box<str>, Box<str>), DurationCounts> = BTreeMap::new();
     let has_more_operations = scan.outputs.iter().any(|output| output.has_more);
     for (service, names) in scan.outputs.into_iter().flat_map(|output| output.services) {

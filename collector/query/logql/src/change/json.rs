@@ -9,6 +9,9 @@ use model::json::{self, elements, members, unescaped};
 use model::limits::{BODY_PATH_NAMES_MAX, STRUCTURED_BODY_BYTES_MAX};
 use std::borrow::Cow;
 
+/// The value of `__error__` for a line that is no JSON object.
+pub(crate) const JSON_ERROR: &str = "JSONParserErr";
+
 /// Each step of a path may read nearly the whole line, which is reported to `spend`.
 pub(super) fn extract<E>(
     line: &str,
@@ -50,7 +53,7 @@ pub(super) fn unpack(line: &str, entry: &mut Entry<'_>) -> Option<String> {
 fn check_object(line: &str, entry: &mut Entry<'_>) -> bool {
     let is_object = line.len() <= STRUCTURED_BODY_BYTES_MAX && members(line, &mut |_, _| {}).is_some();
     if !is_object {
-        entry.fail("JSONParserErr", "the line is not a JSON object of at most 256 KiB");
+        entry.fail(JSON_ERROR, "the line is not a JSON object of at most 256 KiB");
     }
     is_object
 }

@@ -54,6 +54,25 @@ impl Pattern {
         Ok(expression + "$")
     }
 
+    /// The number of captures that make this label.
+    pub(crate) fn capture_count(&self, label: &str) -> usize {
+        self.captures.iter().filter(|(name, _)| name == label && name != UNNAMED).count()
+    }
+
+    /// A regular expression whose group `label` has what the first capture of that name extracts.
+    pub(crate) fn capture_expression(&self, label: &str) -> String {
+        let mut expression = format!("(?s)^{}", regex::escape(&self.start));
+        for (name, behind) in &self.captures {
+            let text = if behind.is_empty() { ".*" } else { ".*?" };
+            let end = format!("(?:{}|$)", regex::escape(behind));
+            if name == label {
+                return format!("{expression}(?P<{name}>{text}){end}");
+            }
+            expression.extend([text, &end]);
+        }
+        expression
+    }
+
     /// A capture ends where the text after it first occurs, or with the line.
     pub(super) fn extract(&self, line: &str, entry: &mut Entry<'_>) {
         let Some(mut rest) = line.strip_prefix(&*self.start) else { return };

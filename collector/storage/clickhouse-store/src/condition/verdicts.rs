@@ -1,11 +1,14 @@
 //! The [verdict](crate::scalar) of a condition on a field that has many values.
 
-use super::{NESTED, NONE, STR, Translator, has_attribute};
-use crate::body_field::{IS_COMPLEX, IS_DIGITS, SCALAR, path_token};
-use crate::scalar::{Scalar, number_verdict, operator};
-use crate::statement::bind;
+use super::{Detail, NESTED, NONE, STR, Translator};
+use crate::body_field::message::{IS_PLAIN_LINE, structured_message};
+use crate::body_field::{path_token, path_verdict};
+use crate::json_path::{path_values, tested_tokens};
+use crate::scalar::{Scalar, address_verdict, for_any, operator};
+use crate::statement::{DOUBT, bind};
+use crate::token::{self, TEXT, strings_within, tests_each_string, verdict_for_any};
 use crate::words::is_respelled_number;
-use model::{AttributeScope, Field, Filter, Literal, RecordField, Signal, TextTarget, ValueKind, path};
+use model::{AttributeScope, Field, Filter, Literal, RecordField, Signal, Term, TextTarget, ValueKind, path};
 
 const INT: u8 = ValueKind::Int as u8;
 const DOUBLE: u8 = ValueKind::Double as u8;
@@ -29,6 +32,9 @@ impl OwnAttribute {
 impl Translator<'_> {
     /// `None` without a translation.
     pub(super) fn verdict(&mut self, field: &Field, filter: &Filter) -> Option<String> {
+        if let Some(derived) = self.find_derived(field) {
+            return self.in_derived(&derived.token.clone(), filter);
+        }
         let is_log = self.signal == Signal::Logs;
         match field {
             Field::Body if is_anywhere(filter) => self.anywhere(filter),
@@ -71,33 +77,90 @@ impl Translator<'_> {
         }
     }
 
-    fn at_body_path(&mut self, path: &str, filter: &Filter) -> Option<String> {
-        let token = path_token(path, &mut self.parameters)?;
-        let if_present = match filter {
-            Filter::Exists(_) => "if(token = '?', NULL, 1)".to_owned(),
-            _ => format!("if({IS_COMPLEX}, NULL, {})", SCALAR.verdict(filter, &mut self.parameters)?),
-        };
-        let mut verdict = format!("if(empty(token), 0, {if_present})");
-        // Most numbers are plain, and need none of the other checks.
-        if let Some(of_number) = number_verdict("toFloat64OrZero(token)", filter, &mut self.parameters) {
-            verdict = format!("if({IS_DIGITS}, {of_number}, {verdict})");
+    fn in_derived(&mut self, token: &str, filter: &Filter) -> Option<String> {
+        let mut verdict = token::verdict(filter, &mut self.parameters)?;
+        if self.detail == Detail::Full {
+            // This prints the list without white space.
+            let tokens = tested_tokens("[JSONExtractRaw(token)]", "token", "", filter, &mut self.parameters);
+            let in_list = verdict_for_any(&tokens, filter, &mut self.parameters)?;
+            verdict = format!("if(startsWith(token, '[') AND isValidJSON(token), {in_list}, {verdict})");
         }
-        Some(bind("token", &token, &verdict))
+        Some(bind("token", token, &verdict))
+    }
+
+    fn at_body_path(&mut self, path: &str, filter: &Filter) -> Option<String> {
+        if self.detail == Detail::Full
+            && let Some(verdict) = path_verdict(path, filter, &mut self.parameters)
+        {
+            return Some(verdict);
+        }
+        let token = path_token(path, &mut self.parameters)?;
+        Some(bind("token", &token, &token::verdict(filter, &mut self.parameters)?))
     }
 
     fn in_attribute(&mut self, key: &str, filter: &Filter, if_absent: &str) -> Option<String> {
         let attribute = self.own_attribute(key);
         let verdict = attribute.scalar().verdict(filter, &mut self.parameters)?;
-        Some(format!("multiIf({}, {verdict}, {}, {if_absent}, NULL)", attribute.is_scalar, attribute.is_absent))
+        let nested = self.in_nested_attribute(key, filter).unwrap_or_else(|| "NULL".to_owned());
+        Some(format!("multiIf({}, {verdict}, {}, {if_absent}, {nested})", attribute.is_scalar, attribute.is_absent))
+    }
+
+    /// The verdict for a record whose attribute is a list, or that has a list or a map on the key's path.
+    fn in_nested_attribute(&mut self, key: &str, filter: &Filter) -> Option<String> {
+        // The web UI tests many attributes for their presence, and this would make each of its statements slower to plan.
+        if self.detail != Detail::Full || matches!(filter, Filter::Exists(_)) {
+            return None;
+        }
+        let outer = Vec::from_iter(path::halves(key).map(|(first, _)| first));
+        // A stream's attribute with the whole key takes precedence over a path in the record.
+        let follows_path = !outer.is_empty() && !self.may_be_of_streams(key);
+        let related = self.parameters.texts(outer.into_iter().chain([key]));
+        let entries = format!(
+            "arrayFilter(entry -> has({related}, entry.1), \
+             arrayZip(CAST(mapKeys(attributes), 'Array(String)'), mapValues(attributes), attribute_kinds))"
+        );
+        let json = "entries[1].2";
+        let is_nested = format!("length(entries) = 1 AND entries[1].3 > {NESTED} AND position({json}, '\"$') = 0");
+        let mut is_known = format!("{is_nested} AND isValidJSON({json})");
+        let values = if follows_path {
+            let rest = format!("substring({}, length(entries[1].1) + 2)", self.parameters.text(&format!("{key}.")));
+            path_values(&format!("[({rest}, {json})]"), key)?
+        } else {
+            is_known += &format!(" AND entries[1].1 = {}", self.parameters.text(key));
+            format!("[{json}]")
+        };
+        let tokens = tested_tokens(&values, json, key, filter, &mut self.parameters);
+        let tokens = bind("entries", &entries, &format!("if({is_known}, {tokens}, [{DOUBT}])"));
+        verdict_for_any(&tokens, filter, &mut self.parameters)
     }
 
     fn in_body(&mut self, filter: &Filter) -> Option<String> {
-        // An address is searched for within the line.
-        if matches!(filter, Filter::InIpRange { .. }) {
-            return None;
+        let verdict = match filter {
+            Filter::InIpRange { field: Field::Body, range } => address_verdict("body", range, &mut self.parameters),
+            _ => Scalar::string("body").verdict(filter, &mut self.parameters)?,
+        };
+        let in_strings = self.in_strings("body", filter)?;
+        Some(format!(
+            "multiIf(body_kind = {STR} AND notEmpty(body), {verdict}, body_kind = 0, 0, body_kind > {NESTED}, {in_strings}, NULL)"
+        ))
+    }
+
+    /// The verdict of a search in the text form of a list or a map.
+    fn in_strings(&mut self, json: &str, filter: &Filter) -> Option<String> {
+        if let Filter::Regex { target: TextTarget::Printed(_), .. } = filter {
+            return Scalar::string(json).verdict(filter, &mut self.parameters);
         }
-        let verdict = Scalar::string("body").verdict(filter, &mut self.parameters)?;
-        Some(format!("multiIf(body_kind = {STR} AND notEmpty(body), {verdict}, body_kind = 0, 0, NULL)"))
+        // An address is searched for within each string, and a number may also equal a number.
+        if self.detail != Detail::Full
+            || !tests_each_string(filter)
+            || matches!(filter, Filter::InIpRange { .. })
+            || number_term(filter).is_some()
+        {
+            return Some("NULL".to_owned());
+        }
+        let texts = format!("arrayMap(token -> {TEXT}, {})", strings_within(json));
+        let verdict = for_any("text", &texts, &Scalar::string("text").verdict(filter, &mut self.parameters)?);
+        Some(format!("if(position({json}, '\"$') = 0, {verdict}, NULL)"))
     }
 
     /// A plain line is its own message. That of a JSON or logfmt line has only words that the line has too.
@@ -105,11 +168,14 @@ impl Translator<'_> {
         if self.may_be_of_streams("message") {
             return None;
         }
-        let verdict = self.in_body(filter)?;
+        let of_line = Scalar::string("body").verdict(filter, &mut self.parameters)?;
+        let of_message = Scalar::string("assumeNotNull(message)").verdict(filter, &mut self.parameters)?;
+        let message = structured_message(self.detail, &mut self.parameters);
+        let of_message = bind("message", &message, &format!("if(isNull(message), NULL, {of_message})"));
         let has_words = self.has_words(filter);
         Some(format!(
-            "multiIf(body_kind != {STR} OR empty(body) OR mapContains(attributes, 'message'), NULL, \
-             NOT match(body, '^[^!-~]*(?:[{{]|[^ ]*=)'), {verdict}, position(body, '\\\\') > 0 OR {has_words}, NULL, 0)"
+            "multiIf(empty(body) OR mapContains(attributes, 'message'), NULL, body_kind = {STR} AND {IS_PLAIN_LINE}, {of_line}, \
+             body_kind != {STR} OR position(body, '\\\\') > 0 OR {has_words}, {of_message}, 0)"
         ))
     }
 
@@ -118,11 +184,7 @@ impl Translator<'_> {
         let in_body = self.in_body(filter)?;
         let in_string = Scalar::string("value").verdict(filter, &mut self.parameters)?;
         let mut in_number = NONE.to_owned();
-        if let Filter::Text { term, .. } | Filter::Exact { term, .. } = filter
-            && !term.is_open_start
-            && !term.is_open_end
-            && Literal::number(&term.text).is_some()
-        {
+        if let Some(term) = number_term(filter) {
             in_number = if is_respelled_number(&term.text) {
                 "NULL".to_owned()
             } else {
@@ -132,12 +194,12 @@ impl Translator<'_> {
                 )
             };
         }
+        let in_strings = self.in_strings("value", filter)?;
         let in_value = format!(
-            "multiIf(value_kind = {STR}, {in_string}, value_kind IN ({INT}, {DOUBLE}), {in_number}, value_kind > {NESTED}, NULL, 0)"
+            "multiIf(value_kind = {STR}, {in_string}, value_kind IN ({INT}, {DOUBLE}), {in_number}, value_kind > {NESTED}, {in_strings}, 0)"
         );
-        let may_have = has_attribute(&format!("ifNull({in_value}, 1)"));
-        let surely_has = has_attribute(&format!("ifNull({in_value}, 0)"));
-        Some(format!("({in_body} OR multiIf(NOT {may_have}, 0, {surely_has}, 1, NULL))"))
+        let in_attributes = for_any("(value, value_kind)", "mapValues(attributes), attribute_kinds", &in_value);
+        Some(format!("({in_body} OR {in_attributes})"))
     }
 
     /// A text that is missing when it is empty.
@@ -157,6 +219,13 @@ impl Translator<'_> {
         let time = self.parameters.number("Int64", time.0);
         Some(format!("toUnixTimestamp64Nano({column}) {} {time}", operator(*comparison)))
     }
+}
+
+/// The term of a search that also finds a number which equals it.
+fn number_term(filter: &Filter) -> Option<&Term> {
+    let (Filter::Text { term, .. } | Filter::Exact { term, .. }) = filter else { return None };
+    let is_number = !term.is_open_start && !term.is_open_end && Literal::number(&term.text).is_some();
+    is_number.then_some(term)
 }
 
 fn is_anywhere(filter: &Filter) -> bool {

@@ -8,11 +8,12 @@
 //! Start at [`Plan::new`].
 
 use super::rollups::CountSources;
-use crate::body_field::{DOUBT, label_token, path_token};
+use crate::body_field::message::message_token;
+use crate::body_field::path_token;
 use crate::condition::{Bound, NONE, Translator, all_of, attributes_for, filter_fields};
 use crate::literals::with_equal_literals;
-use crate::statement::Parameters;
-use model::{AttributeScope, Field, Filter, RecordField, Signal, ValueKind};
+use crate::statement::{DOUBT, Parameters};
+use model::{AttributeScope, DerivedField, Field, Filter, RecordField, Signal, ValueKind};
 use record_store::TimeSlots;
 use std::collections::BTreeSet;
 
@@ -84,6 +85,15 @@ impl Plan {
                 self.add_body_field(path.as_str(), token, &mut translator.parameters);
                 continue;
             }
+            // The other members of a group's body could change which of them is its message.
+            if **field == Field::Record(RecordField::Message)
+                && signal == Signal::Logs
+                && !fields.iter().any(|other| matches!(other, Field::Body | Field::BodyPath(_)))
+            {
+                let token = message_token(translator.detail_max, &mut translator.parameters);
+                self.add_body_field("message", token, &mut translator.parameters);
+                continue;
+            }
             self.columns.extend(field_columns(field, signal)?);
             if let Some(key) = attribute_key(field) {
                 keys.push(key);
@@ -96,11 +106,25 @@ impl Plan {
         Some(())
     }
 
-    /// Also tells groups apart by a label of LogQL's `| json`.
-    pub(super) fn add_json_label(&mut self, label: &str, parameters: &mut Parameters) -> Option<()> {
-        let token = label_token(label, parameters)?;
-        self.add_body_field(label, token, parameters);
+    /// Also tells groups apart by fields that parsers make. `None` if the body of a group's record is needed for something else.
+    pub(super) fn add_derived(&mut self, fields: &[DerivedField], translator: &mut Translator<'_>) -> Option<()> {
+        if !fields.is_empty() && (self.columns.contains("body") || !self.body_fields.is_empty()) {
+            return None;
+        }
+        for (field, token) in fields.iter().zip(translator.derived_tokens(fields)?) {
+            self.add_body_field(&field.name, token, &mut translator.parameters);
+        }
         Some(())
+    }
+
+    /// Aggregates only the records that also pass a condition, and returns the SQL for those that may. `None` if none surely does.
+    pub(super) fn add_condition(&mut self, condition: &Filter, translator: &mut Translator<'_>) -> Option<String> {
+        let surely = translator.translate(condition, Bound::Surely).sql;
+        if surely == NONE {
+            return None;
+        }
+        self.surely.push(surely);
+        Some(translator.translate(condition, Bound::Maybe).sql)
     }
 
     /// Puts statements into one group if they differ only in plain literals.

@@ -8,7 +8,7 @@ use super::streams::RangeStreams;
 use super::{ClickHouseStore, View, covering};
 use crate::client::Shards;
 use crate::commits::CommittedRun;
-use crate::condition::{Bound, Translator, all_of, any_of};
+use crate::condition::{Bound, Detail, Translator, all_of, any_of};
 use crate::limits::LOOKUP_BYTES_MAX;
 use crate::row_binary::RowReader;
 use crate::rows::{Row, build_batches};
@@ -46,6 +46,10 @@ pub(super) struct Pages {
     pub(super) filter: Filter,
     /// Holds for all visible matches of the filter.
     pub(super) condition: String,
+    /// Like `condition`, with [`Detail::Usual`].
+    usual_condition: String,
+    /// How conditions and fields are translated.
+    detail: Detail,
     pub(super) parameters: Parameters,
     /// When they may have begun.
     pub(super) starts: TimeRange,
@@ -119,7 +123,9 @@ impl ExternalRecords for Records {
         let all = Pages {
             records,
             filter: filter.clone(),
+            usual_condition: condition.clone(),
             condition,
+            detail: Detail::Full,
             parameters,
             starts,
             whole_range: None,
@@ -127,10 +133,14 @@ impl ExternalRecords for Records {
             response: Arc::default(),
         };
         // The SQL may select too much, because the scan tests each fetched record again.
-        let (matches, parameters) =
-            all.translating(evaluate, watch, |translator| translator.translate(filter, Bound::Maybe));
+        let ([matches, usual], parameters) = all.translating(evaluate, watch, |translator| {
+            let matches = translator.translate(filter, Bound::Maybe).sql;
+            translator.detail_max = Detail::Usual;
+            [matches, translator.translate(filter, Bound::Maybe).sql]
+        });
+        let usual_condition = all_of([all.condition.clone(), usual]);
         let whole_range = self.after.is_empty().then_some(TimeRange { start: range.start.max(since), ..range });
-        let pages = Pages { whole_range, ..all.and(matches.sql, parameters) };
+        let pages = Pages { whole_range, usual_condition, ..all.and(matches, parameters) };
         Some(Box::new(super::rollups::traces::narrow(&pages, watch).unwrap_or(pages)))
     }
 
@@ -278,13 +288,25 @@ impl Pages {
         work: impl FnOnce(&mut Translator<'_>) -> T,
     ) -> (T, Parameters) {
         let streams = RangeStreams { view: &self.records.view, range: self.starts, watch };
-        let mut translator = Translator::new(self.records.signal, self.parameters.clone(), evaluate, &streams);
+        let mut translator =
+            Translator::new(self.records.signal, self.detail, self.parameters.clone(), evaluate, &streams);
         (work(&mut translator), translator.parameters)
+    }
+
+    /// The same matches, with SQL that is faster and leaves more records in doubt.
+    pub(super) fn with_usual_detail(&self) -> Pages {
+        Pages {
+            condition: self.usual_condition.clone(),
+            detail: Detail::Usual,
+            response: Arc::default(),
+            ..self.clone()
+        }
     }
 
     /// The records for which a further condition holds. `parameters` must begin with those of these pages.
     pub(super) fn and(&self, condition: String, parameters: Parameters) -> Pages {
         Pages {
+            usual_condition: all_of([self.usual_condition.clone(), condition.clone()]),
             condition: all_of([self.condition.clone(), condition]),
             parameters,
             whole_range: None,

@@ -1,15 +1,21 @@
 //! Has ClickHouse compute counts, sums, extremes and distributions, for any number of groups.
 //!
+//! The first statement reads only [usual](crate::condition::Detail) values, which is nearly as fast as SQL that checks nothing. If it leaves
+//! many records in doubt, a second one reads those in full detail. The scan fetches the rest.
+//!
 //! Start at [`summarize`].
 
 use super::counts::{bucket_start, counts_by};
 use super::plan::{NANOS, Plan, slot_number};
 use super::records::Pages;
 use super::rollups::{CountSources, RolledUp, Rollup, RollupRequest};
-use crate::condition::{Translator, UNREADABLE_KIND, all_of, not};
-use crate::limits::{EXACT_VALUES_MAX, SUMMARY_ROW_BYTES_MAX};
+use crate::condition::{Translator, all_of, body_length, not};
+use crate::limits::{
+    CONDITION_BYTES_MAX, DOUBTFUL_RECORDS_MAX, EXACT_VALUES_MAX, STATEMENT_BYTES_MAX, SUMMARY_ROW_BYTES_MAX,
+};
 use crate::row_binary::RowReader;
 use crate::rows::{Row, build_batches};
+use crate::scalar::UNREADABLE_KIND;
 use crate::schema::read_columns;
 use crate::statement::{Parameters, Statement};
 use basics::Timestamp;
@@ -26,8 +32,19 @@ const DURATION: Field = Field::Record(RecordField::Duration);
 struct SummaryPlan<'a> {
     request: &'a SummaryRequest,
     groups: Plan,
+    /// Holds for the records that may pass the conditions of the request.
+    may_pass: String,
     /// Each measured field, with the SQL for its kind and its number.
     numbers: Vec<(&'a Field, String)>,
+}
+
+/// One pass over the records.
+struct Pass<'a> {
+    plan: SummaryPlan<'a>,
+    statements: Vec<Statement>,
+    /// Holds for the records that it may leave to the next pass or to the scan.
+    is_left: String,
+    parameters: Parameters,
 }
 
 pub(super) fn summarize(
@@ -38,34 +55,77 @@ pub(super) fn summarize(
     watch: &dyn FetchWatch,
     take: TakeSummaries<'_>,
 ) -> Result<Option<Box<dyn ExternalPages>>, FetchError> {
-    let wanted = RollupRequest { candidates: candidates(request), fields: &request.fields, slots };
-    let mut sources = CountSources::new(pages, wanted, evaluate, watch);
-    let (plan, parameters) =
-        sources.records.translating(evaluate, watch, |translator| SummaryPlan::new(&sources, request, translator));
-    let plan = plan.ok_or(FetchError::Unsupported)?;
-    sources.restrict(all_of(plan.groups.exact.clone()), parameters.clone());
-    let mut statements = vec![plan.statement(&sources.records, None, slots)];
-    statements
-        .extend(sources.rolled_up.iter().map(|rolled_up| plan.statement(&sources.records, Some(rolled_up), slots)));
-    if !statements.iter().all(Statement::fits) {
-        return Err(FetchError::TooLarge);
-    }
-    let mut has_rest = false;
-    for statement in &statements {
-        has_rest |= fetch_groups(pages, &plan, statement, evaluate, watch, take)?;
-    }
-    if !has_rest {
+    let first = match Pass::new(&pages.with_usual_detail(), request, slots, evaluate, watch) {
+        // Some paths have a translation only in full detail.
+        Err(FetchError::Unsupported) => Pass::new(pages, request, slots, evaluate, watch)?,
+        other => other?,
+    };
+    let doubtful = first.run(pages, evaluate, watch, take)?;
+    if doubtful == 0 {
         return Ok(None);
     }
-    let are_readable = plan.numbers.iter().map(|(_, sql)| format!("tupleElement({sql}, 1) != {UNREADABLE_KIND}"));
-    let is_summarized = all_of(are_readable.chain([plan.groups.is_sure_record()]));
-    Ok(Some(Box::new(pages.and(not(&is_summarized), parameters))))
+    let mut rest = pages.and(first.is_left.clone(), first.parameters);
+    if doubtful > DOUBTFUL_RECORDS_MAX
+        && let Ok(second) = Pass::new(&rest, request, slots, evaluate, watch)
+        && second.is_left != first.is_left
+    {
+        if second.run(pages, evaluate, watch, take)? == 0 {
+            return Ok(None);
+        }
+        rest = rest.and(second.is_left, second.parameters);
+    }
+    Ok(Some(Box::new(rest)))
+}
+
+impl<'a> Pass<'a> {
+    fn new(
+        pages: &Pages,
+        request: &'a SummaryRequest,
+        slots: &TimeSlots,
+        evaluate: RecordPredicate<'_>,
+        watch: &dyn FetchWatch,
+    ) -> Result<Pass<'a>, FetchError> {
+        let wanted = RollupRequest { candidates: candidates(request), fields: &request.fields, slots };
+        let mut sources = CountSources::new(pages, wanted, evaluate, watch);
+        let (plan, parameters) =
+            sources.records.translating(evaluate, watch, |translator| SummaryPlan::new(&sources, request, translator));
+        let plan = plan.ok_or(FetchError::Unsupported)?;
+        sources.restrict(all_of([all_of(plan.groups.exact.clone()), plan.may_pass.clone()]), parameters.clone());
+        let mut statements = vec![plan.statement(&sources.records, None, slots)];
+        statements
+            .extend(sources.rolled_up.iter().map(|rolled_up| plan.statement(&sources.records, Some(rolled_up), slots)));
+        let are_readable = plan.numbers.iter().map(|(_, sql)| format!("tupleElement({sql}, 1) != {UNREADABLE_KIND}"));
+        let is_summarized = all_of(are_readable.chain([plan.groups.is_sure_record()]));
+        let is_left = all_of([plan.may_pass.clone(), not(&is_summarized)]);
+        // The statement that fetches the rest has both conditions, the first perhaps in more detail.
+        let rest_bytes = (pages.condition.len() + is_left.len()) as u64;
+        if !statements.iter().all(Statement::fits) || rest_bytes + CONDITION_BYTES_MAX > STATEMENT_BYTES_MAX {
+            return Err(FetchError::TooLarge);
+        }
+        Ok(Pass { plan, statements, is_left, parameters })
+    }
+
+    /// Passes the groups to `take`, and returns the number of records that are in doubt.
+    fn run(
+        &self,
+        pages: &Pages,
+        evaluate: RecordPredicate<'_>,
+        watch: &dyn FetchWatch,
+        take: TakeSummaries<'_>,
+    ) -> Result<u64, FetchError> {
+        let mut doubtful = 0;
+        for statement in &self.statements {
+            doubtful += fetch_groups(pages, &self.plan, statement, evaluate, watch, take)?;
+        }
+        Ok(doubtful)
+    }
 }
 
 /// The rollups that have what a request needs, apart from its fields.
 fn candidates(request: &SummaryRequest) -> &'static [Rollup] {
     let has_measures = request.measures.iter().all(|measure| rolled_up_aggregate(measure).is_some());
-    if !has_measures || request.separates_roots || !request.json_labels.is_empty() {
+    let parses = !(request.derived_groups.is_empty() && request.derived.is_empty() && request.conditions.is_empty());
+    if !has_measures || request.separates_roots || parses {
         &[]
     } else if request.wants_slowest {
         if request.ignores_literals { &[Rollup::Statements] } else { &[] }
@@ -76,7 +136,7 @@ fn candidates(request: &SummaryRequest) -> &'static [Rollup] {
     }
 }
 
-/// Passes the groups of a statement to `take`. Returns whether it has left any records to the scan.
+/// Passes the groups of a statement to `take`. Returns the number of records that it has left in doubt.
 fn fetch_groups(
     pages: &Pages,
     plan: &SummaryPlan<'_>,
@@ -84,17 +144,24 @@ fn fetch_groups(
     evaluate: RecordPredicate<'_>,
     watch: &dyn FetchWatch,
     take: TakeSummaries<'_>,
-) -> Result<bool, FetchError> {
+) -> Result<u64, FetchError> {
     let view = &pages.records.view;
     let signal = pages.records.signal;
     let request = plan.request;
     let evaluated = Filter::And(plan.groups.evaluated.clone());
-    let mut has_rest = false;
+    let mut doubtful = 0;
     view.fetch_portions(statement, SUMMARY_ROW_BYTES_MAX, watch, |input| {
-        let mut read = input.whole_rows(|row| Some((Row::read(row, signal)?, read_summary(row, &request.measures)?)));
-        let count = read.len();
-        read.retain(|(_, summary)| summary.records > 0);
-        has_rest |= read.len() < count;
+        let groups = input
+            .whole_rows(|row| Some((Row::read(row, signal)?, row.u8()? != 0, read_summary(row, &request.measures)?)));
+        let count = groups.len();
+        let mut read = Vec::new();
+        for (row, is_sure, summary) in groups {
+            if is_sure {
+                read.push((row, summary));
+            } else {
+                doubtful += summary.records;
+            }
+        }
         // Batches sort their records by time, and the summaries must stay aligned with them.
         read.sort_by_key(|(row, _)| row.time);
         let numbered = (0..).zip(read).map(|(number, (row, summary))| (row.numbered_in_time(number), summary));
@@ -114,7 +181,7 @@ fn fetch_groups(
         }
         Ok(count)
     })?;
-    Ok(has_rest)
+    Ok(doubtful)
 }
 
 impl<'a> SummaryPlan<'a> {
@@ -135,19 +202,24 @@ impl<'a> SummaryPlan<'a> {
         if request.ignores_literals {
             groups.ignore_literals(&mut translator.parameters);
         }
-        for label in &request.json_labels {
-            groups.add_json_label(label, &mut translator.parameters)?;
+        groups.add_derived(&request.derived_groups, translator)?;
+        translator.derive(&request.derived)?;
+        let mut may_pass = Vec::new();
+        for condition in &request.conditions {
+            may_pass.push(groups.add_condition(condition, translator)?);
         }
         let mut numbers = Vec::new();
-        for Measure { field, .. } in &request.measures {
+        for Measure { field, aggregation } in &request.measures {
             if numbers.iter().all(|(known, _)| *known != field) {
-                numbers.push((field, translator.number(field)?));
+                let number =
+                    if *aggregation == Aggregation::Length { body_length() } else { translator.number(field)? };
+                numbers.push((field, number));
             }
         }
-        Some(SummaryPlan { request, groups, numbers })
+        Some(SummaryPlan { request, groups, may_pass: all_of(may_pass), numbers })
     }
 
-    /// One row for each group and slot: a record, and then what [`read_summary`] reads. It aggregates the rollup if one is given, and else the records.
+    /// One row for each group and slot: a record, whether the group counts, and then what [`read_summary`] reads. It aggregates the rollup if one is given, and else the records.
     fn statement(&self, pages: &Pages, rolled_up: Option<&RolledUp>, slots: &TimeSlots) -> Statement {
         let mut parameters = pages.parameters.clone();
         let [rows, totals, slowest] = match rolled_up {
@@ -184,7 +256,7 @@ impl<'a> SummaryPlan<'a> {
         }
         let mut results =
             Vec::from_iter(read_columns(pages.records.signal).map(|(name, kind, _)| self.value(name, kind)));
-        results.push(format!("first_time, last_time, toUInt64(if({}, records, 0))", all_of(is_sure)));
+        results.push(format!("toUInt8({}), first_time, last_time, toUInt64(records)", all_of(is_sure)));
         for (position, measure) in self.request.measures.iter().enumerate() {
             let index = self.numbers.iter().position(|(field, _)| **field == measure.field).expect("it was listed");
             let sql = match rolled_up {
@@ -230,6 +302,7 @@ fn aggregate(measure: &Measure, number: &str, parameters: &mut Parameters) -> St
             let sums = [number, &first, &second].map(|piece| format!("sum(toInt128(toInt64({piece})))"));
             format!("({})", sums.join(", "))
         }
+        Aggregation::Length => format!("(toInt128(sum(toUInt64({number}))), toInt128(0), toInt128(0))"),
         Aggregation::Extremes => format!("(min({number}), max({number}))"),
         Aggregation::Values => {
             let half = 1_u64 << (DROPPED_BITS - 1);
@@ -259,7 +332,7 @@ fn rolled_up_aggregate(measure: &Measure) -> Option<&'static str> {
     match measure.aggregation {
         Aggregation::Sum => Some("(sum(duration_sum), toInt128(0), toInt128(0))"),
         Aggregation::DurationBuckets => Some("sumMap(buckets)"),
-        Aggregation::Extremes | Aggregation::Values | Aggregation::Classes(_) => None,
+        Aggregation::Length | Aggregation::Extremes | Aggregation::Values | Aggregation::Classes(_) => None,
     }
 }
 
@@ -275,11 +348,15 @@ fn read_numbers(row: &mut RowReader<'_>, aggregation: &Aggregation) -> Option<Nu
     let kind = match row.u8()? {
         1 => NumberKind::Int,
         2 => NumberKind::Double,
+        3 => NumberKind::Duration,
+        4 => NumberKind::Size,
         _ => NumberKind::Missing,
     };
     let mut numbers = Numbers { kind, sum: [0; 3], values: Vec::new(), is_rounded: false };
     match aggregation {
-        Aggregation::Sum => numbers.sum = [row.fixed()?, row.fixed()?, row.fixed()?].map(i128::from_le_bytes),
+        Aggregation::Sum | Aggregation::Length => {
+            numbers.sum = [row.fixed()?, row.fixed()?, row.fixed()?].map(i128::from_le_bytes)
+        }
         Aggregation::Extremes => numbers.values = vec![(row.f64()?, 1), (row.f64()?, 1)],
         Aggregation::Values => {
             numbers.values = row.list(|row| Some((row.f64()?, 1)))?;

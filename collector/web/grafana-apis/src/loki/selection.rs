@@ -33,8 +33,7 @@ pub(super) fn log_query(query: Query) -> Result<LogQuery, ApiError> {
     }
 }
 
-const APPROXIMATE: &str =
-    "quantiles are approximate, within 1 %, because the values did not fit the memory for queries";
+const APPROXIMATE: &str = "quantiles are approximate, within 1 %, because there were too many values to keep them all";
 
 /// The records of the caller, for one response.
 pub(super) struct Reader<'g> {

@@ -116,16 +116,21 @@ impl RunningStat {
         held: &mut HeldMemory<'_>,
     ) -> Result<(), Stop> {
         let numbers = &summary.numbers[index];
-        if numbers.kind == NumberKind::Missing {
-            return Ok(());
-        }
-        if *field == Field::Record(RecordField::Duration) {
-            let of_kind = self.for_kind(AmountKind::Duration, empty, held)?;
-            of_kind.count += summary.records;
-            return of_kind.statistic.add_numbers(numbers, NumberKind::Double, summary.records, held);
-        }
-        self.numbers += summary.records;
-        self.plain.add_numbers(numbers, numbers.kind, summary.records, held)
+        let kind = match numbers.kind {
+            NumberKind::Missing => return Ok(()),
+            NumberKind::Duration => AmountKind::Duration,
+            NumberKind::Size => AmountKind::Size,
+            NumberKind::Int | NumberKind::Double if *field == Field::Record(RecordField::Duration) => {
+                AmountKind::Duration
+            }
+            NumberKind::Int | NumberKind::Double => {
+                self.numbers += summary.records;
+                return self.plain.add_numbers(numbers, numbers.kind, summary.records, held);
+            }
+        };
+        let of_kind = self.for_kind(kind, empty, held)?;
+        of_kind.count += summary.records;
+        of_kind.statistic.add_numbers(numbers, NumberKind::Double, summary.records, held)
     }
 
     /// Adds the first and the last time of some records.
