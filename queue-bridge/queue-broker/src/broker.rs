@@ -6,9 +6,11 @@ use crate::names::Installation;
 use crate::queue::{Destination, Queue, ReceivedMessage};
 use crate::requirements::{Check, Workload};
 use crate::session::Session;
+use crate::topic_ids::TopicIds;
 use async_trait::async_trait;
 use queue_backend::{BackendError, BackendKind};
 use queue_engine::{NewMessage, TopicPosition};
+use std::time::Duration;
 
 /// What a broker's client shares with its backend.
 #[derive(Clone)]
@@ -189,6 +191,11 @@ pub trait Broker: Send + Sync {
 
     /// Counts what a queue holds.
     async fn counts(&self, queue: &Queue) -> Result<QueueCounts, BackendError>;
+
+    /// The ids of the existing topics that hold a queue's messages, read at most `age_max` ago. Empty if topics have no ids.
+    async fn topic_ids(&self, _queue: &Queue, _age_max: Duration) -> Result<TopicIds, BackendError> {
+        Ok(TopicIds::new())
+    }
 
     /// Publishes messages in order, and returns for each whether the broker has confirmed that it is stored. The error
     /// `NoTopic` asks the caller to restore the destination.

@@ -7,6 +7,7 @@ use crate::envelope::Envelope;
 use crate::leases::Lease;
 use crate::names;
 use crate::queue::{Destination, Queue};
+use crate::topic_ids::TopicIds;
 use basics::{TenantName, Timestamp, unsigned_millis};
 use queue_engine::{ConsumerSettings, Filter, KeyOrdering, Name, SubscriptionId, SubscriptionSettings};
 use serde::{Deserialize, Serialize};
@@ -55,6 +56,12 @@ pub(crate) enum Change {
     },
     DelayStep {
         seconds: u64,
+    },
+    /// The ids that the topics of a subscription or a delay step had when they were last compared.
+    TopicIds {
+        name: String,
+        created_at: i64,
+        ids: TopicIds,
     },
     /// The user at the broker of an installation without a name. The first record counts.
     Owner {
@@ -118,6 +125,10 @@ pub(crate) fn subscription_key(name: &str) -> String {
 
 pub(crate) fn step_key(step: Step) -> String {
     format!("step/{}", step.0)
+}
+
+pub(crate) fn topic_ids_key(name: &str) -> String {
+    format!("topic-ids/{name}")
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
@@ -189,6 +200,8 @@ pub(crate) struct Catalogue {
     pub(crate) steps: BTreeSet<Step>,
     pub(crate) owner: Option<String>,
     pub(crate) handovers: BTreeMap<String, Handover>,
+    /// By the names of their queues, each with the time at which its queue was created.
+    topic_ids: BTreeMap<String, (Timestamp, TopicIds)>,
     /// The last deletion of each name.
     deleted: BTreeMap<Destination, Deletion>,
     /// The offset of the last record.
@@ -251,10 +264,14 @@ impl Catalogue {
             Change::SubscriptionDeleted { name, deletion } => {
                 self.subscriptions.remove(&name);
                 self.handovers.remove(&name);
+                self.topic_ids.remove(&name);
                 self.deleted.insert(Destination::Queue(name), deletion);
             }
             Change::DelayStep { seconds } => {
                 self.steps.insert(Step(seconds));
+            }
+            Change::TopicIds { name, created_at, ids } => {
+                self.topic_ids.insert(name, (Timestamp(created_at), ids));
             }
             Change::Owner { user } => {
                 self.owner.get_or_insert(user);
@@ -304,6 +321,14 @@ impl Catalogue {
         match self.subscriptions.get(name) {
             Some(subscription) => Some(subscription.queue.clone()),
             None => self.steps.iter().map(|step| step.queue()).find(|queue| queue.name == name),
+        }
+    }
+
+    /// The ids that were recorded for a queue, and not for an earlier one of its name.
+    pub(crate) fn topic_ids(&self, queue: &Queue) -> TopicIds {
+        match self.topic_ids.get(&queue.name) {
+            Some((created_at, ids)) if *created_at == queue.created_at => ids.clone(),
+            Some(_) | None => TopicIds::new(),
         }
     }
 

@@ -27,6 +27,7 @@ mod replicas;
 mod requirements;
 mod session;
 mod spool;
+mod topic_ids;
 mod window;
 
 pub use backend::{BrokerBackend, BrokerSettings, read_workload};
@@ -39,6 +40,7 @@ pub use queue::{Destination, Queue, ReceivedMessage};
 pub use requirements::{Check, Severity, Workload, shell_quoted};
 pub use session::Session;
 pub use spool::Spool;
+pub use topic_ids::TopicIds;
 
 #[cfg(test)]
 mod tests;

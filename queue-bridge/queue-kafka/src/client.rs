@@ -26,7 +26,7 @@ use parking_lot::Mutex;
 use queue_backend::{BackendError, BackendKind};
 use queue_broker::{
     Broker, BrokerContext, Check, DeadLetterScan, Destination, Installation, Log, LogReader, OutgoingMessage, Queue,
-    QueueCounts, Session, Workload,
+    QueueCounts, Session, TopicIds, Workload,
 };
 use queue_engine::{NewMessage, QueueError, TopicPosition};
 use std::collections::HashMap;
@@ -192,6 +192,17 @@ impl Broker for Kafka {
         let waiting = offsets::waiting(self, queue).await?;
         let dead = if queue.topic.is_some() { dead_letters::refresh(self, queue).await?.lock().len() } else { 0 };
         Ok(QueueCounts { waiting, dead, needs_consumer: false })
+    }
+
+    async fn topic_ids(&self, queue: &Queue, age_max: Duration) -> Result<TopicIds, BackendError> {
+        let internal = queue_topics(self.installation(), queue).into_iter().map(|(topic, _)| topic);
+        let mut ids = TopicIds::new();
+        for topic in internal.chain(queue.topic.clone()) {
+            if let Some(id) = self.topics.recent_id(&topic, age_max).await? {
+                ids.insert(topic, id);
+            }
+        }
+        Ok(ids)
     }
 
     async fn publish(&self, to: &Destination, messages: &[OutgoingMessage<'_>]) -> Vec<Result<(), BackendError>> {

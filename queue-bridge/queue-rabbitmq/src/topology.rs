@@ -34,13 +34,25 @@ pub(crate) async fn purge_queue(connection: &Connection, name: &str) -> Result<(
 
 /// Reads the counts of a queue; `None` when there is no such queue.
 pub(crate) async fn look_up(connection: &Connection, name: &str) -> Result<Option<lapin::Queue>, RabbitError> {
-    let channel = open_channel(connection).await?;
-    let passive = QueueDeclareOptions { passive: true, ..QueueDeclareOptions::default() };
-    match within("look up the queue", channel.queue_declare(name.into(), passive, FieldTable::default())).await {
+    match declare_passively(connection, name).await {
         Ok(queue) => Ok(Some(queue)),
         Err(error) if error.reply_code() == Some(NOT_FOUND) => Ok(None),
         Err(error) => Err(error),
     }
+}
+
+/// Tells whether a queue is certain not to exist. The broker gives the same code for one whose node is down.
+pub(crate) async fn is_missing(connection: &Connection, name: &str) -> Result<bool, RabbitError> {
+    match declare_passively(connection, name).await {
+        Err(error) if error.reply_code() == Some(NOT_FOUND) => Ok(error.to_string().contains("no queue '")),
+        found => found.map(|_| false),
+    }
+}
+
+async fn declare_passively(connection: &Connection, name: &str) -> Result<lapin::Queue, RabbitError> {
+    let channel = open_channel(connection).await?;
+    let passive = QueueDeclareOptions { passive: true, ..QueueDeclareOptions::default() };
+    within("look up the queue", channel.queue_declare(name.into(), passive, FieldTable::default())).await
 }
 
 /// Declares a quorum queue. Fails if a queue of this name has other arguments.

@@ -118,6 +118,10 @@ impl Replica {
     pub(crate) fn metric(&self, series: &str) -> Option<f64> {
         metric(self.address(), series)
     }
+
+    pub(crate) fn metrics_page(&self) -> String {
+        get(self.address(), "/metrics", DEADLINE).unwrap().text()
+    }
 }
 
 pub(crate) fn metric(address: SocketAddr, series: &str) -> Option<f64> {

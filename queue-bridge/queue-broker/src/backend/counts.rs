@@ -2,11 +2,13 @@
 
 use super::BrokerBackend;
 use crate::broker::QueueCounts;
-use crate::catalogue::{Subscription, Topic, subscription_key};
+use crate::catalogue::{Change, Subscription, Topic, subscription_key, topic_ids_key};
 use crate::limits::{COUNT_INTERVAL, COUNTS_AT_ONCE};
+use crate::losses::LossReason;
 use crate::names;
 use crate::queue::{Destination, Queue};
 use crate::session::Session;
+use crate::topic_ids::{TopicIds, TopicWatch};
 use crate::window::Republish;
 use basics::{Timestamp, ignore_error};
 use futures_util::future::{join_all, try_join_all};
@@ -14,6 +16,7 @@ use queue_backend::{BackendError, BackendKind};
 use queue_engine::{QueueError, SubscriptionCounts, SubscriptionView, TopicCounts, TopicSettings, TopicView};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
+use std::time::Duration;
 
 /// Retries are counted by the tenth of a second in which they are due.
 const RETRY_BUCKET_NANOS: i64 = 100_000_000;
@@ -23,6 +26,8 @@ const RETRY_BUCKET_NANOS: i64 = 100_000_000;
 pub(super) struct Counts {
     topics: HashMap<String, TopicStats>,
     queues: HashMap<String, QueueStats>,
+    /// By the names of subscriptions and delay steps.
+    watches: HashMap<String, TopicWatch>,
     /// Messages in the delay steps that it owns.
     pub(super) delayed: u64,
 }
@@ -106,6 +111,10 @@ impl BrokerBackend {
     /// Reads the counts of a subscription from the broker.
     pub(super) async fn count(&self, subscription: &Subscription) -> Result<SubscriptionView, BackendError> {
         let _no_scan = self.lock_dead(&subscription.queue).await;
+        // If it was deleted meanwhile, its dead letters would be taken for lost.
+        if self.find(subscription.id.as_ref()).is_err() {
+            return Ok(uncounted(subscription));
+        }
         let at_broker = self.broker.counts(&subscription.queue).await?;
         self.counts.lock().queues.entry(subscription.queue.name.clone()).or_default().at_broker = at_broker;
         Ok(self.last_view(subscription))
@@ -187,8 +196,39 @@ impl BrokerBackend {
     /// Counts a subscription, and restores the bindings that others may have removed.
     async fn maintain(&self, subscription: &Subscription) -> Result<(), BackendError> {
         let bound = self.bind_again(subscription).await;
-        self.count(&*self.find(subscription.id.as_ref())?).await?;
+        let current = self.find(subscription.id.as_ref())?;
+        self.count(&current).await?;
+        self.watch_topics(&current.queue).await?;
         bound
+    }
+
+    /// Reports the topics that a queue has lost before this replica owned it. The queue has just been counted.
+    async fn watch_topics(&self, queue: &Queue) -> Result<(), BackendError> {
+        let current = self.broker.topic_ids(queue, COUNT_INTERVAL / 2).await?;
+        let recorded = self.catalogue.read().topic_ids(queue);
+        let comparison = self.counts.lock().watches.entry(queue.name.clone()).or_default().compare(&recorded, &current);
+        for topic in &comparison.lost {
+            let source = if queue.topic.as_ref() == Some(topic) { &queue.name } else { topic };
+            self.losses().report(source, LossReason::Deleted, 0);
+        }
+        self.record_topic_ids(queue, comparison.ids).await
+    }
+
+    /// Records the topics of a new queue at once, since the replica may stop before it first counts the queue.
+    pub(super) async fn begin_watch(&self, queue: &Queue) {
+        let recorded = async {
+            let ids = self.broker.topic_ids(queue, Duration::ZERO).await?;
+            self.record_topic_ids(queue, ids).await
+        };
+        ignore_error(recorded.await, "its owner records them after the next count");
+    }
+
+    async fn record_topic_ids(&self, queue: &Queue, ids: TopicIds) -> Result<(), BackendError> {
+        if self.catalogue.read().topic_ids(queue) == ids {
+            return Ok(());
+        }
+        let change = Change::TopicIds { name: queue.name.clone(), created_at: queue.created_at.0, ids };
+        self.write(&topic_ids_key(&queue.name), change).await
     }
 
     async fn bind_again(&self, subscription: &Subscription) -> Result<(), BackendError> {
@@ -250,12 +290,17 @@ impl BrokerBackend {
             for session in steps.into_iter().filter_map(|step| self.session(&step.queue().name)) {
                 let at_broker = self.broker.counts(session.queue()).await.unwrap_or_default();
                 delayed += at_broker.waiting + session.held_count() as u64;
+                ignore_error(self.watch_topics(session.queue()).await, "they are compared after the next count");
             }
+            // What a replica has seen as an earlier owner says nothing about the messages that came since.
+            let mut disowned = Vec::from_iter(self.counts.lock().watches.keys().cloned());
+            disowned.retain(|name| !self.owns(name));
             let catalogue = self.catalogue.read();
             let mut counts = self.counts.lock();
             counts.delayed = delayed;
             counts.topics.retain(|name, _| catalogue.topics.contains_key(name));
             counts.queues.retain(|name, _| catalogue.subscriptions.contains_key(name));
+            counts.watches.retain(|name, _| catalogue.queue(name).is_some() && !disowned.contains(name));
         }
     }
 }

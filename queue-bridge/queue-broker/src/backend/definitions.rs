@@ -96,6 +96,7 @@ impl BrokerBackend {
             self.broker.plan_queue(&mut queue).await?;
             self.broker.create_queue(&queue).await?;
             self.write(&key, Change::DelayStep { seconds: step.0 }).await?;
+            self.begin_watch(&queue).await;
         }
         Ok(())
     }
@@ -114,13 +115,18 @@ impl BrokerBackend {
         change(&mut settings);
         settings.check()?;
         check_consumer(subscription.tenant, &settings)?;
+        let is_new = known.is_none();
         let subscription = match known {
             // Services often declare their subscriptions at each start.
             Some(known) if known.settings == settings => return Ok(()),
             Some(known) => self.update_subscription(&known, settings).await?,
             None => self.create_subscription(subscription, settings, start).await?,
         };
-        self.write(&subscription_key(&name), subscription.to_change()).await
+        self.write(&subscription_key(&name), subscription.to_change()).await?;
+        if is_new {
+            self.begin_watch(&subscription.queue).await;
+        }
+        Ok(())
     }
 
     async fn update_subscription(

@@ -20,8 +20,8 @@ pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(50);
 pub(super) const CHECK_DEADLINE: Duration = Duration::from_secs(1);
 /// Limits on messages that are tried in turn for a new internal topic: ours, and those that hosted clusters allow.
 const MESSAGE_LIMITS: [&str; 5] = [MESSAGE_BYTES_MAX, "20971520", "8388608", "4194304", "2097152"];
-/// Topics whose rules are remembered. At the limit all are forgotten.
-const RULES_MAX: usize = 10_000;
+/// Topics whose rules or ids are remembered. At the limit all are forgotten.
+const REMEMBERED_MAX: usize = 10_000;
 
 /// A topic and one of its partitions.
 pub(super) type KafkaPartition = (String, i32);
@@ -58,6 +58,8 @@ pub(super) struct Topics {
     /// Reads settings. It is made at its first use, since it has threads and connections of its own.
     admin: Mutex<Option<Arc<OffLoop<AdminClient<Reporter>>>>>,
     rules: Mutex<HashMap<String, (Instant, Arc<TopicRules>)>>,
+    /// Each with the time at which it was read.
+    ids: Mutex<HashMap<String, (Instant, Option<u64>)>>,
     small_warning: Once,
 }
 
@@ -102,7 +104,14 @@ fn options() -> AdminOptions {
 
 impl Topics {
     pub(super) fn new(clients: Clients, metadata: FutureProducer<Reporter>) -> Topics {
-        Topics { clients, metadata, admin: Mutex::default(), rules: Mutex::default(), small_warning: Once::new() }
+        Topics {
+            clients,
+            metadata,
+            admin: Mutex::default(),
+            rules: Mutex::default(),
+            ids: Mutex::default(),
+            small_warning: Once::new(),
+        }
     }
 
     async fn look_up(&self, topic: &str) -> Result<TopicLookup, BackendError> {
@@ -138,7 +147,23 @@ impl Topics {
 
     /// The id that tells a topic from an earlier one of the same name; `None` if it is missing.
     pub(super) async fn id(&self, topic: &str) -> Result<Option<u64>, BackendError> {
-        Ok(self.describe(topic).await?.map(|found| found.id))
+        let id = self.describe(topic).await?.map(|found| found.id);
+        let mut known = self.ids.lock();
+        if known.len() >= REMEMBERED_MAX {
+            known.clear();
+        }
+        known.insert(topic.to_owned(), (Instant::now(), id));
+        Ok(id)
+    }
+
+    /// The id of a topic, read at most `age_max` ago.
+    pub(super) async fn recent_id(&self, topic: &str, age_max: Duration) -> Result<Option<u64>, BackendError> {
+        if let Some((read_at, id)) = self.ids.lock().get(topic)
+            && read_at.elapsed() < age_max
+        {
+            return Ok(*id);
+        }
+        self.id(topic).await
     }
 
     /// Creates a topic if it is missing, and waits until it can be written.
@@ -285,7 +310,7 @@ impl Topics {
         let settings = entries.filter_map(|entry| Some((entry.name, entry.value?))).collect();
         let rules = Arc::new(TopicRules { description, settings });
         let mut known = self.rules.lock();
-        if known.len() >= RULES_MAX {
+        if known.len() >= REMEMBERED_MAX {
             known.clear();
         }
         known.insert(topic.to_owned(), (Instant::now(), rules.clone()));

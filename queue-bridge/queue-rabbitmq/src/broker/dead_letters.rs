@@ -103,6 +103,7 @@ impl DeadLetters {
     pub(super) async fn for_queue(broker: &RabbitMq, queue: &Queue) -> Result<DeadLetters, BackendError> {
         let letters = DeadLetters::new(broker, broker.layout.dead_letters(&queue.name), queue.created_at);
         if letters.index.lock().last.is_none() {
+            broker.admin.run(async |connection| broker.layout.check_dead_letters(connection, queue).await).await?;
             letters.migrate(broker, queue).await?;
         }
         Ok(letters)

@@ -10,15 +10,16 @@ use crate::connection::within;
 use crate::error::{ACCESS_REFUSED, NOT_FOUND, PRECONDITION_FAILED, RabbitError};
 use crate::topology::{
     Binding, REST, declare_exchange, declare_quorum_queue, declare_stream, delete_exchange, delete_queue, has_exchange,
-    is_stream, look_up, message_count, open_channel,
+    is_missing, is_stream, look_up, message_count, open_channel,
 };
+use basics::ignore_error;
 use lapin::options::{ExchangeBindOptions, ExchangeDeclareOptions};
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{Connection, ExchangeKind};
 use parking_lot::Mutex;
 use queue_broker::{BrokerContext, LossReason, Queue};
 use std::collections::HashMap;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// How long a message may stay unacknowledged before the broker closes its channel: 24 days instead of 30 minutes. Leases,
 /// retry pauses and delay steps are longer than that default.
@@ -29,6 +30,8 @@ const STREAM_AGE_MAX: &str = "30D";
 const STREAM_SEGMENT_BYTES: i32 = 16_000_000;
 /// Unrouted messages of one topic. At the limit, further ones are refused.
 const UNROUTED_MAX: i32 = 1_000_000;
+/// How long a replica relies on what it has done to a marker of unrouted messages. Other replicas change it too.
+const MARK_AGE_MAX: Duration = Duration::from_secs(60);
 
 /// Who has declared a queue. Arguments cannot be read, so this is found out by declaring it again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -72,6 +75,8 @@ pub(super) struct Layout {
     known_counts: Mutex<HashMap<String, u64>>,
     /// By the name of that exchange and the time at which its subscription was created.
     watches: Mutex<HashMap<(String, i64), Watch>>,
+    /// By topics: whether this replica has last declared or deleted the marker of unrouted messages, and when.
+    unrouted_marks: Mutex<HashMap<String, (bool, Instant)>>,
     pub(super) audits: Mutex<Audits>,
 }
 
@@ -85,6 +90,7 @@ impl Layout {
             evicted,
             known_counts: Mutex::default(),
             watches: Mutex::default(),
+            unrouted_marks: Mutex::default(),
             audits: Mutex::default(),
         }
     }
@@ -96,6 +102,11 @@ impl Layout {
     /// The queue for the messages of a topic that no queue was bound for.
     pub(super) fn unrouted(&self, topic: &str) -> String {
         self.context.installation.internal("unrouted", topic)
+    }
+
+    /// An exchange that exists while that queue has messages. It tells a new replica that a missing queue was not empty.
+    fn unrouted_marker(&self, topic: &str) -> String {
+        self.context.installation.internal("parked", topic)
     }
 
     /// The queue of unrouted messages that a subscription consumes before its own.
@@ -192,13 +203,68 @@ impl Layout {
         topic: &str,
     ) -> Result<Option<u64>, RabbitError> {
         let name = self.unrouted(topic);
-        let count = message_count(connection, &name).await?;
+        let found = look_up(connection, &name).await?;
+        let count = found.as_ref().map(|found| u64::from(found.message_count()));
         match (count, self.take_known(&name)) {
-            (Some(0), _) | (None, 0) => {}
+            (Some(0), _) => {}
             (Some(count), _) => self.add_known(&name, count),
+            (None, 0) if self.is_marked_as(topic, false) => {}
+            (None, 0) if !has_exchange(connection, &self.unrouted_marker(topic)).await? => {}
+            (None, 0) => {
+                // While its node is down, the marker stays as it is.
+                if !is_missing(connection, &name).await? {
+                    return Ok(None);
+                }
+                self.context.losses.report(&name, LossReason::Deleted, 0);
+            }
             (None, known) => self.context.losses.report(&name, LossReason::Deleted, known),
         }
+        let has_messages = count > Some(0);
+        // The count leaves out the messages that a consumer holds.
+        let is_consumed = found.is_some_and(|found| found.consumer_count() > 0);
+        if has_messages || !is_consumed {
+            ignore_error(self.mark_unrouted(connection, topic, has_messages).await, "the next count tries again");
+        }
         Ok(count)
+    }
+
+    /// Tells whether [`Layout::mark_unrouted`] would have nothing to do.
+    pub(super) fn is_marked_as(&self, topic: &str, has_messages: bool) -> bool {
+        let mark = self.unrouted_marks.lock().get(topic).copied();
+        mark.is_some_and(|(marked, at)| marked == has_messages && at.elapsed() < MARK_AGE_MAX)
+    }
+
+    /// Records at the broker whether a topic has unrouted messages.
+    pub(super) async fn mark_unrouted(
+        &self,
+        connection: &Connection,
+        topic: &str,
+        has_messages: bool,
+    ) -> Result<(), RabbitError> {
+        if self.is_marked_as(topic, has_messages) {
+            return Ok(());
+        }
+        let marker = self.unrouted_marker(topic);
+        if has_messages {
+            declare_exchange(connection, &marker, ExchangeKind::Fanout).await?;
+        } else {
+            delete_exchange(connection, &marker).await?;
+        }
+        self.unrouted_marks.lock().insert(topic.to_owned(), (has_messages, Instant::now()));
+        Ok(())
+    }
+
+    /// Reports a loss if an existing subscription has no stream of dead letters. The caller then declares it again.
+    pub(super) async fn check_dead_letters(&self, connection: &Connection, queue: &Queue) -> Result<(), RabbitError> {
+        let stream = self.dead_letters(&queue.name);
+        if queue.topic.is_none() || !is_missing(connection, &stream).await? {
+            return Ok(());
+        }
+        // A subscription of an earlier version has a queue instead.
+        if is_missing(connection, &self.earlier_dead_letters(&queue.name)).await? {
+            self.context.losses.report(&stream, LossReason::Deleted, 0);
+        }
+        Ok(())
     }
 
     /// Counts the waiting messages in a subscription's queue of returned messages.
@@ -234,6 +300,9 @@ impl Layout {
         queue: &Queue,
         absence: Absence,
     ) -> Result<Declarer, RabbitError> {
+        if absence == Absence::Loss {
+            self.check_dead_letters(connection, queue).await?;
+        }
         self.ensure_stream(connection, &self.eviction_stream(queue)).await?;
         let backlog = async {
             match &queue.topic {
@@ -471,6 +540,7 @@ impl Layout {
 
     pub(super) async fn release_topic(&self, connection: &Connection, topic: &str) -> Result<(), RabbitError> {
         self.forget_unrouted(topic);
+        delete_exchange(connection, &self.unrouted_marker(topic)).await?;
         delete_exchange(connection, &self.sentinel(topic)).await?;
         delete_queue(connection, &self.unrouted(topic)).await
     }
@@ -478,6 +548,9 @@ impl Layout {
     /// Keeps the unrouted messages of a topic that was deleted on purpose from counting as lost.
     pub(super) fn forget_unrouted(&self, topic: &str) {
         self.take_known(&self.unrouted(topic));
+        let mut marks = self.unrouted_marks.lock();
+        marks.retain(|_, (_, at)| at.elapsed() < MARK_AGE_MAX);
+        marks.insert(topic.to_owned(), (false, Instant::now()));
     }
 
     /// The stream for what a policy removes from a queue.

@@ -21,6 +21,7 @@ use queue_broker::{Destination, Envelope, OutgoingMessage};
 use queue_engine::{HeaderValue, QueueError};
 use std::collections::HashSet;
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 use tokio::sync::Semaphore;
 
 const KIND: BackendKind = BackendKind::RabbitMq;
@@ -28,6 +29,8 @@ const KIND: BackendKind = BackendKind::RabbitMq;
 const CHANNELS_MAX: usize = 256;
 /// Messages that are sent before their confirms are awaited. Encoding more at once would hold up the event loop.
 const WINDOW: usize = 500;
+/// How long a publish that is stored already waits for the marker of unrouted messages.
+const MARK_DEADLINE: Duration = Duration::from_secs(1);
 
 pub(super) struct Publisher {
     pub(super) link: Link,
@@ -262,7 +265,13 @@ impl RabbitMq {
         }
         let queue = self.layout.unrouted(topic);
         let sent = self.send_to(Target::Queue(&queue), &Vec::from_iter(&parked)).await;
-        self.layout.add_known(&queue, sent.iter().filter(|fate| matches!(fate, Fate::Stored)).count() as u64);
+        let stored_count = sent.iter().filter(|fate| matches!(fate, Fate::Stored)).count();
+        self.layout.add_known(&queue, stored_count as u64);
+        if stored_count > 0 && !self.layout.is_marked_as(topic, true) {
+            let marked = self.admin.run(async |connection| self.layout.mark_unrouted(connection, topic, true).await);
+            let marked = tokio::time::timeout(MARK_DEADLINE, marked).await;
+            basics::ignore_error(marked.unwrap_or(Ok(())), "the next count marks them");
+        }
         for (fate, next) in fates.iter_mut().filter(|fate| matches!(fate, Fate::Unrouted)).zip(sent) {
             *fate = next;
         }

@@ -13,6 +13,7 @@ use tests::environment::series_seed;
 const ON_BOTH: &[Case] = cases![
     copied_headers_give_neither_an_id_nor_an_expiry,
     a_recreated_topic_loses_no_later_message,
+    what_is_removed_while_no_replica_runs_is_reported_once,
     a_second_installation_gets_every_message_too,
     a_forgotten_topic_still_gets_its_delayed_messages,
     a_pull_takes_runs_of_a_key_or_ignores_keys,
@@ -191,6 +192,64 @@ fn a_recreated_topic_loses_no_later_message(client: &Client) {
         !client.request("POST", "/messages/batch", &[], batch.as_bytes()).text().contains("error")
     });
     account_for(client, 2 * count);
+}
+
+fn what_is_removed_while_no_replica_runs_is_reported_once(client: &Client) {
+    let config = json!({ "installation": "stopped" });
+    let (first, harmed) = start_ready(client, config.clone());
+    let [spared, unrouted] =
+        ["spared", "unrouted"].map(|suffix| Client::new(&[first.address()], &format!("{}-{suffix}", client.topic)));
+    for subscriber in [&harmed, &spared] {
+        subscriber.subscribe(&json!({}));
+        subscriber.publish(&[], "dead");
+        subscriber.settle(&subscriber.take_one(), &json!({ "action": "reject" }));
+        subscriber.publish(&[], "waiting");
+    }
+    unrouted.publish(&[], "unrouted");
+    first.process.stop();
+
+    let queue = format!("{}.billing", client.topic);
+    let mut expected = if client.backend == Backend::Kafka {
+        let internal = ["dead", "retry"].map(|kind| format!("__outrigger-stopped.{kind}.{queue}"));
+        neighbour(client, "recreate", &json!([client.topic]));
+        neighbour(client, "recreate", &json!([internal[0], { "cleanup.policy": "compact" }]));
+        neighbour(client, "recreate", &json!([internal[1]]));
+        [&internal[..], &[queue]].concat()
+    } else {
+        let removed = [format!("letters.{queue}"), format!("unrouted.{}", unrouted.topic)];
+        let removed = removed.map(|name| format!("__outrigger-stopped.{name}"));
+        for name in &removed {
+            neighbour(client, "delete_queue", &json!([name]));
+        }
+        removed.to_vec()
+    };
+    expected.sort();
+    let (second, _) = start_ready(client, config.clone());
+    eventually("each loss is reported", || {
+        let reported = sources_with_losses(&second);
+        if reported == expected { Ok(()) } else { Err(reported) }
+    });
+    // The report comes before the record of it.
+    sleep(Duration::from_secs(1));
+    second.process.stop();
+
+    let (third, _) = start_ready(client, config);
+    // Nothing signals that the first count, after ten seconds, has found no loss.
+    sleep(Duration::from_secs(12));
+    assert_eq!(sources_with_losses(&third), Vec::<String>::new());
+}
+
+/// The sources for which a replica has reported a loss, sorted.
+fn sources_with_losses(replica: &Replica) -> Vec<String> {
+    let metrics = replica.metrics_page();
+    let prefix = r#"outrigger_queue_last_loss_timestamp_seconds{source=""#;
+    let mut sources = Vec::new();
+    for rest in metrics.lines().filter_map(|line| line.strip_prefix(prefix)) {
+        let (source, _) = rest.split_once('"').unwrap();
+        sources.push(source.to_owned());
+    }
+    sources.sort();
+    sources
 }
 
 fn a_second_installation_gets_every_message_too(client: &Client) {
