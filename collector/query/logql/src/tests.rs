@@ -187,10 +187,22 @@ fn a_label_finds_every_key_that_is_written_like_it() {
         keys.note(key);
     }
     let fields = |keys: &[&str]| LabelSource::Fields(keys.iter().map(|key| Field::Attribute((*key).into())).collect());
-    assert_eq!(keys.source("a_b_c"), fields(&["a.b_c", "a-b/c"]));
+    assert_eq!(keys.source("a_b_c"), fields(&["a-b/c", "a.b_c"]));
     assert_eq!(keys.source("detected_level_extracted"), fields(&["detected.level"]));
     assert_eq!(keys.source("_5xx"), fields(&["5xx"]));
     assert_eq!(keys.source("user"), fields(&["user"]));
+}
+
+#[test]
+fn the_keys_of_a_label_do_not_depend_on_the_order_in_which_a_store_lists_them() {
+    let source = |listed: [&str; 3]| {
+        let mut keys = Keys::from_names(["a_b"]);
+        for key in listed {
+            keys.note(key);
+        }
+        keys.source("a_b")
+    };
+    assert_eq!(source(["a.b", "a_b", "a-b"]), source(["a-b", "a.b", "a_b"]));
 }
 
 #[test]
