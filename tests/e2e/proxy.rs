@@ -91,8 +91,8 @@ fn wait_for_text(want: &str, read: impl Fn() -> String) -> String {
 
 #[track_caller]
 fn wait_forwarded(edge: &OutriggerProcess, destination: &str) {
-    // The empty request of `start_accepting`, and the record.
-    let sample = format!("{{destination=\"{destination}\",signal=\"logs\",outcome=\"sent\"}} 2");
+    // Only the record counts. The empty request of `start_accepting` is not stored, and so not forwarded.
+    let sample = format!("{{destination=\"{destination}\",signal=\"logs\",outcome=\"sent\"}} 1\n");
     wait_for_text(&sample, || get(edge.web, "/metrics", DEADLINE).unwrap().text());
 }
 
