@@ -425,3 +425,32 @@ fn calls_count_once_when_their_spans_go_to_different_collectors() {
     stopped_cleanly(a);
     stopped_cleanly(b);
 }
+
+#[test]
+fn the_graph_pairs_spans_whose_ids_count_up() {
+    let fleet = Fleet::for_one_server();
+    let process = fleet.start("a");
+    let began = now_ns() - 60_000_000_000;
+    let mut services = Vec::new();
+    for trace in 1..=900_u64 {
+        let client = format!("{:016x}", 2 * trace - 1);
+        let server = format!("{:016x}", 2 * trace);
+        for (side, kind, id, parent) in [("caller", 3, &*client, ""), ("callee", 2, &*server, &*client)] {
+            let span = json!({ "traceId": format!("{trace:032x}"), "spanId": id, "parentSpanId": parent, "name": "pay", "kind": kind,
+                "startTimeUnixNano": began.to_string(), "endTimeUnixNano": (began + 1000).to_string() });
+            let resource = resource(&format!("{side}-{}", trace % 3));
+            services.push(json!({ "resource": resource, "scopeSpans": [{ "spans": [span] }] }));
+        }
+    }
+    send_json(&process, "/v1/traces", &json!({ "resourceSpans": services }));
+    let calls = testkit::eventually("the graph has edges", || {
+        let graph = ask(&process, "/api/v1/services/graph?since=1h");
+        let edges = graph["edges"].as_array().unwrap();
+        let mut calls =
+            Vec::from_iter(edges.iter().map(|edge| json!([edge["from"], edge["to"], edge["requests"]]).to_string()));
+        calls.sort();
+        (!calls.is_empty()).then_some(calls)
+    });
+    let want = [0, 1, 2].map(|pair| json!([format!("caller-{pair}"), format!("callee-{pair}"), 300]).to_string());
+    assert_eq!(calls, want);
+}

@@ -27,7 +27,7 @@ pub use calls::{CallColumns, Calls, Link, Relation, Share, linked_keys, pairing_
 pub use class::{Classes, KEY_TEXT_BYTES_MAX, SpanClass};
 pub use classifier::{ClassColumns, Classifier, Detail, Names};
 pub use durations::Durations;
-pub use families::{FAMILY_KEY_FACTOR, Family, Membership, SpanMarker, SpanMarks, role};
+pub use families::{FAMILY_KEY_FACTOR, Family, Membership, SpanMarker, SpanMarks, role, span_key};
 pub use pairing::ChildrenByParent;
 pub use time_series::{EXAMPLE_NANOS_MIN, Slot, TimeSeriesSet, duration_step, nanos_of_step};
 pub use totals::{Total, Totals};

@@ -157,9 +157,12 @@ pub(super) fn families(
     })
 }
 
-/// The SQL for the key of the span whose id is in a column; see [`FAMILY_KEY_FACTOR`].
+/// The SQL for the key of the span whose id is in a column; see [`record_store::traffic::span_key`].
 pub(super) fn key(column: &str) -> String {
-    format!("reinterpretAsUInt64(substring(trace_id, 9, 8)) * {FAMILY_KEY_FACTOR} + reinterpretAsUInt64({column})")
+    let trace = "reinterpretAsUInt64(substring(trace_id, 9, 8))";
+    format!(
+        "if(toUInt32({trace}) = 0, byteSwap({trace}), {trace}) * {FAMILY_KEY_FACTOR} + reinterpretAsUInt64({column})"
+    )
 }
 
 /// The condition that a span has a [`role`].

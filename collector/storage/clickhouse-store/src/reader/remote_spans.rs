@@ -12,7 +12,7 @@ use basics::{TenantId, Timestamp};
 use live_series::{SpanLookup, WantedSpans};
 use model::{CollectorId, DecodedRecords, Signal, SpanKind, Telemetry, TimeRange};
 use record_store::FetchWatch;
-use record_store::traffic::{FAMILY_KEY_FACTOR, role};
+use record_store::traffic::{role, span_key};
 use std::sync::atomic::Ordering;
 
 impl ClickHouseStore {
@@ -55,18 +55,17 @@ fn statement(view: &View, runs: &[CommittedRun], lookup: &SpanLookup) -> Stateme
         format!("(time >= {} AND time < {})", parameters.time(range.start.0), parameters.time(range.end.0))
     }));
     // These keys must equal those that `key` computes in SQL, where 64-bit arithmetic wraps too.
-    let wanted = parameters
-        .long_list(lookup.keys.iter().map(|(trace, span)| trace.wrapping_mul(FAMILY_KEY_FACTOR).wrapping_add(*span)));
-    let span_key = key("span_id");
+    let wanted = parameters.long_list(lookup.keys.iter().map(|(trace, span)| span_key(*trace, *span)));
+    let own_key = key("span_id");
     let (is_candidate, keys) = match lookup.wanted {
         WantedSpans::Children => {
             (has(role::CHILD | role::LINKED), format!("arrayPushBack(links, {})", key("parent_span_id")))
         }
         WantedSpans::Requests => {
             let is_request = any_of([SpanKind::Server, SpanKind::Consumer].map(kind_condition));
-            (format!("{is_request} AND NOT ({})", has(role::PROXY)), format!("[{span_key}]"))
+            (format!("{is_request} AND NOT ({})", has(role::PROXY)), format!("[{own_key}]"))
         }
-        WantedSpans::Producers => (kind_condition(SpanKind::Producer), format!("[{span_key}]")),
+        WantedSpans::Producers => (kind_condition(SpanKind::Producer), format!("[{own_key}]")),
     };
     let is_wanted = format!("arrayExists(one -> one IN {wanted}, {keys})");
     let sql = format!(

@@ -32,7 +32,7 @@ pub mod role {
     pub(super) const ORPHAN: u8 = 64;
 }
 
-/// A span's key in a database is the last 8 bytes of its trace id times this, plus its own id; all little-endian and modulo 2^64.
+/// See [`span_key`].
 pub const FAMILY_KEY_FACTOR: u64 = 0x9e37_79b9_7f4a_7c15;
 /// The symbol for the duration of a parent. That of a child is its place among the members.
 const PARENT_SYMBOL: i64 = 1 << 40;
@@ -204,5 +204,12 @@ fn traced(work: impl FnOnce(&mut Calls)) -> Vec<(Link, i64)> {
 /// `None` without a span id.
 fn family_key(trace_id: &[u8], span_id: &[u8]) -> Option<u64> {
     let span = Some(u64::from_le_bytes(*span_id.first_chunk()?)).filter(|span| *span != 0)?;
-    Some(u64::from_le_bytes(*trace_id.last_chunk()?).wrapping_mul(FAMILY_KEY_FACTOR).wrapping_add(span))
+    Some(span_key(u64::from_le_bytes(*trace_id.last_chunk()?), span))
+}
+
+/// The key of a span in a database, from the last 8 bytes of its trace id and from its own id, both little-endian.
+pub fn span_key(trace: u64, span: u64) -> u64 {
+    // Ids that count up from 1 differ only in their last bytes. Those are the highest here, and a product would not spread them.
+    let trace = if trace.trailing_zeros() >= 32 { trace.swap_bytes() } else { trace };
+    trace.wrapping_mul(FAMILY_KEY_FACTOR).wrapping_add(span)
 }
