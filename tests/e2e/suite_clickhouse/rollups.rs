@@ -1,4 +1,5 @@
-//! With rollups, three shards give the results of the same records in memory: after late data, failed steps, deletes and expiry.
+//! With rollups, three shards give the results of the same records in memory: after late data, failed steps, deletes and expiry,
+//! and after rows were removed by hand.
 
 use super::contract::{KEEP, cluster_client};
 use super::{start_servers, three_shards};
@@ -14,13 +15,13 @@ use model::{
 use query_testkit::fleet::{Fleet, MILLISECOND, SECOND, START, in_memory};
 use query_testkit::{NOW, TENANT, new_logs, record, standing_guard, text};
 use record_store::{RecordStore, RetentionRule, RetentionRules, Snapshot};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 use testkit::clickhouse::ClickHouse;
 use testkit::spans::with;
-use tests::environment::rounds;
+use tests::environment::{rounds, series_seed};
 use tokio::runtime::Runtime;
 
 const MINUTE: i64 = 60 * SECOND;
@@ -51,6 +52,17 @@ const STATEMENTS: [&str; 9] = [
     "SELECT a FROM t WHERE id = 1234567{}-aaaa-4bbb-8ccc-123456789abc",
     "SELECT q'[it's {}]', a - {} FROM dual",
 ];
+
+/// What an operator does to the tables.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Damage {
+    MaskRecords,
+    DeleteOneRecord,
+    DropPartition,
+    DeleteRollupRow,
+    EmptyArrivals,
+    EmptyShard,
+}
 
 /// Its time in nanoseconds, and its monotonic time in seconds.
 struct SetClock(AtomicI64, AtomicU64);
@@ -88,6 +100,11 @@ impl Scenario {
         let runtime = Runtime::new().unwrap();
         let client = cluster_client(&cluster);
         runtime.block_on(clickhouse_store::prepare(&client)).unwrap();
+        // Every version of a state then stays, for `restart_count`.
+        for node in &cluster.nodes {
+            let table = if shards == 1 { "rollup_days" } else { "rollup_days_local" };
+            node.sql(&format!("SYSTEM STOP MERGES outrigger.{table}")).unwrap();
+        }
         let clock = Arc::new(SetClock(FIRST.into(), 0.into()));
         let store = runtime.block_on(async { ClickHouseStore::new(client.clone(), clock.clone()) });
         let builders = [(); 2].map(|()| RollupBuilder::new(store.clone(), 1));
@@ -150,6 +167,67 @@ impl Scenario {
     fn roll_up(&mut self) {
         self.snapshot();
         while self.builders[0].advance(self.signal, TENANT, &standing_guard()).unwrap() > 0 {}
+    }
+
+    fn number(&self, sql: &str) -> u64 {
+        self.cluster.nodes[0].sql(sql).unwrap().parse().unwrap()
+    }
+
+    /// How often the rollups of a day were discarded.
+    fn restart_count(&self) -> u64 {
+        self.number("SELECT count() FROM outrigger.rollup_days WHERE empty(step_runs)")
+    }
+
+    /// The statements of one round of the first builder, which begins some seconds after the previous round.
+    fn statements_of_round(&mut self, seconds: u64) -> u64 {
+        let sql = "SELECT value FROM system.events WHERE event = 'InitialQuery'";
+        self.clock.1.fetch_add(seconds, Ordering::Relaxed);
+        self.runtime.block_on(self.store.refresh(&|_| Some(TENANT))).unwrap();
+        let before = self.number(sql);
+        self.builders[0].advance(self.signal, TENANT, &standing_guard()).unwrap();
+        self.number(sql) - before - 1
+    }
+
+    /// Removes rows from the servers, and then the lost records from `visible`.
+    fn damage(&mut self, damage: Damage) {
+        let records = format!("outrigger.{}_local", self.signal.name());
+        let node = self.random.choice(&self.cluster.nodes).unwrap();
+        let order = format!("ORDER BY cityHash64(time, {}) LIMIT 1", self.random.u32(..));
+        let statements = match damage {
+            Damage::MaskRecords => vec![format!("DELETE FROM {records} WHERE sequence % 9 = {}", self.random.u8(..9))],
+            Damage::DeleteOneRecord => {
+                let sequence = node.sql(&format!("SELECT sequence FROM {records} {order}")).unwrap();
+                vec![format!("ALTER TABLE {records} DELETE WHERE sequence = {sequence} SETTINGS mutations_sync = 1")]
+            }
+            // Errors have a partition of their own, since they are kept longer.
+            Damage::DropPartition => {
+                let partition = node.sql(&format!("SELECT _partition_id FROM {records} WHERE severity >= 17 {order}"));
+                vec![format!("ALTER TABLE {records} DROP PARTITION ID '{}'", partition.unwrap())]
+            }
+            // No sum of records reveals the loss of such a row.
+            Damage::DeleteRollupRow => {
+                let key = "cityHash64(run, step, rollup_name, width, time)";
+                let rows = "outrigger.rollups WHERE (width = 60 OR rollup_name IN ('calls', 'open calls', 'parents'))";
+                let runs = "SELECT arrayJoin(argMax(step_runs, version)) FROM outrigger.rollup_days GROUP BY day";
+                let row = node.sql(&format!("SELECT {key} FROM {rows} AND run GLOBAL IN ({runs}) {order}")).unwrap();
+                vec![format!("DELETE FROM outrigger.rollups_local WHERE {key} = {row}")]
+            }
+            Damage::EmptyArrivals => vec!["TRUNCATE TABLE outrigger.arrivals_local".to_owned()],
+            Damage::EmptyShard => {
+                let tables = node.sql("SHOW TABLES FROM outrigger LIKE '%_local'").unwrap();
+                tables.lines().map(|table| format!("TRUNCATE TABLE outrigger.{table}")).collect()
+            }
+        };
+        for sql in statements {
+            if matches!(damage, Damage::DeleteRollupRow | Damage::EmptyArrivals) {
+                self.on_all_shards(&sql);
+            } else {
+                node.sql(&sql).unwrap();
+            }
+        }
+        let stored = node.sql(&format!("SELECT sequence FROM outrigger.{}", self.signal.name())).unwrap();
+        let stored = BTreeSet::from_iter(stored.lines().map(|line| line.parse::<u64>().unwrap()));
+        self.visible.retain(|record| stored.contains(&record.position.sequence));
     }
 
     /// Writes all rows of a step, but not its state.
@@ -245,6 +323,8 @@ impl Scenario {
         self.roll_up();
         self.check("after two builders and a failed step");
         self.check_snapshot("in a snapshot from before the last step", &earlier, &earlier_records);
+        self.roll_up();
+        assert_eq!(self.restart_count(), 0);
 
         self.delete_some();
         self.check("after a delete");
@@ -254,6 +334,16 @@ impl Scenario {
         self.clock.0.store(oldest.saturating_add(RETENTION).0 - SECOND, Ordering::Relaxed);
         self.visible.retain(|record| record.position.time >= oldest || record.severity.level() == Some(Level::Error));
         self.check("after a rebuild, while records expire");
+        let is_expired = format!("expires <= {}", self.clock.now().0 / SECOND);
+        for table in [self.signal.name(), "rollups", "arrivals"] {
+            self.on_all_shards(&format!(
+                "ALTER TABLE outrigger.{table}_local DELETE WHERE {is_expired} SETTINGS mutations_sync = 1"
+            ));
+        }
+        // A new builder knows nothing about the leftovers, the deleted rows and the expired ones. Only the day of the delete was built again.
+        self.builders[0] = RollupBuilder::new(self.store.clone(), 1);
+        self.roll_up();
+        assert_eq!(self.restart_count(), 1);
 
         // Counts that outlast their records can only have come from rollups.
         let range = TimeRange { start: Timestamp(FIRST + 90 * MINUTE), end: Timestamp(FIRST + LENGTH) };
@@ -318,10 +408,9 @@ fn seed() -> u64 {
     std::env::var("CLICKHOUSE_SEED").map_or(1, |seed| seed.parse().unwrap())
 }
 
-#[test]
-fn rollups_of_spans_change_no_result() {
-    let mut random = Rng::with_seed(seed());
-    let mut fleet = Fleet::new(seed(), 240);
+fn random_spans(seed: u64) -> Vec<Record> {
+    let mut random = Rng::with_seed(seed);
+    let mut fleet = Fleet::new(seed, 240);
     for trace in 1_000..1_400 {
         fleet.trace = trace;
         fleet.time = START + random.i64(0..3_600) * SECOND;
@@ -346,12 +435,11 @@ fn rollups_of_spans_change_no_result() {
             span.severity = Level::Error.lowest();
         }
     }
-    Scenario::start(Signal::Spans, 3, seed()).run(fleet.spans);
+    fleet.spans
 }
 
-#[test]
-fn rollups_of_log_records_change_no_result() {
-    let mut random = Rng::with_seed(seed());
+fn random_log_records(seed: u64) -> Vec<Record> {
+    let mut random = Rng::with_seed(seed);
     let mut records = Vec::new();
     for number in 0..3_000 {
         let mut record =
@@ -362,7 +450,85 @@ fn rollups_of_log_records_change_no_result() {
             vec![("service.name".into(), text(random.choice(["pay", "cart"]).unwrap()))];
         records.push(record);
     }
-    Scenario::start(Signal::Logs, 3, seed()).run(records);
+    records
+}
+
+#[test]
+fn rollups_of_spans_change_no_result() {
+    Scenario::start(Signal::Spans, 3, seed()).run(random_spans(seed()));
+}
+
+#[test]
+fn rollups_of_log_records_change_no_result() {
+    Scenario::start(Signal::Logs, 3, seed()).run(random_log_records(seed()));
+}
+
+#[test]
+fn rollups_follow_when_rows_are_removed_by_hand() {
+    let seed = series_seed("CLICKHOUSE_SEED", 2);
+    let signal = if seed.is_multiple_of(2) { Signal::Logs } else { Signal::Spans };
+    let mut records = if signal == Signal::Logs { random_log_records(seed) } else { random_spans(seed) };
+    let mut scenario = Scenario::start(signal, 3, seed);
+    // One day is enough, and halves the work.
+    let range = TimeRange { start: Timestamp(FIRST + 2 * HOUR), end: Timestamp(FIRST + LENGTH) };
+    records.retain(|record| range.contains(record.position.time));
+    let mut late = Vec::from_iter(records.extract_if(.., |_| scenario.random.u8(..10) == 0));
+    scenario.store(records);
+    scenario.clock.0.store(FIRST + LENGTH + HOUR, Ordering::Relaxed);
+    scenario.roll_up();
+    let mut damages = vec![
+        Damage::MaskRecords,
+        Damage::DeleteOneRecord,
+        Damage::DropPartition,
+        Damage::DeleteRollupRow,
+        Damage::EmptyArrivals,
+    ];
+    scenario.random.shuffle(&mut damages);
+    // The others need rows on every shard.
+    damages.push(Damage::EmptyShard);
+    for damage in damages {
+        // The builder has either seen the day in good order, or has just started.
+        if scenario.random.bool() {
+            scenario.roll_up();
+        } else {
+            scenario.builders[0] = RollupBuilder::new(scenario.store.clone(), 1);
+        }
+        let restarts = scenario.restart_count();
+        if damage == Damage::EmptyArrivals {
+            scenario.store(std::mem::take(&mut late));
+        }
+        scenario.damage(damage);
+        scenario.roll_up();
+        assert_eq!(count(&scenario.snapshot(), range), scenario.visible.len() as u64, "{damage:?}");
+        // An empty shard may have lost the states too.
+        if damage != Damage::EmptyShard {
+            let want = u64::from(damage != Damage::EmptyArrivals);
+            assert_eq!(scenario.restart_count() - restarts, want, "{damage:?}");
+        }
+    }
+    scenario.check("after all damages");
+}
+
+#[test]
+fn a_quiet_tenant_takes_few_statements_and_its_records_are_not_counted_again() {
+    let mut scenario = Scenario::start(Signal::Logs, 1, seed());
+    scenario.builders[0] = RollupBuilder::new(scenario.store.clone(), 1_000);
+    let mut records = random_log_records(seed());
+    let mut recent = Vec::from_iter(records.extract_if(.., |record| record.position.time.0 >= FIRST + 100 * MINUTE));
+    recent.retain(|record| record.position.time.0 < FIRST + 2 * HOUR);
+    scenario.store(records);
+    scenario.clock.0.store(FIRST + 100 * MINUTE + 30 * SECOND, Ordering::Relaxed);
+    scenario.roll_up();
+    scenario.roll_up();
+    // The census, the states and the pending minutes.
+    assert_eq!(scenario.statements_of_round(300), 3);
+    let mut statements = Vec::new();
+    for record in recent.into_iter().take(10) {
+        scenario.store(vec![record]);
+        statements.push(scenario.statements_of_round(30));
+    }
+    // The next recheck also compares the rollups with `arrivals`.
+    assert_eq!(statements, [0, 0, 0, 0, 2, 0, 0, 0, 0, 4]);
 }
 
 #[test]

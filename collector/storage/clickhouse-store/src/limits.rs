@@ -135,8 +135,20 @@ pub(crate) const SINGLE_THREAD_RECORDS_MAX: u64 = 600_000;
 pub(crate) const SORTED_DURATION_BYTES: u64 = 256;
 /// Such a statement, or one of a migration, fails if it takes longer.
 pub(crate) const ROLLUP_TIMEOUT: Duration = Duration::from_secs(900);
-/// The rollups of a tenant without new commits are checked against their records this often.
+/// The rollups of all tenants are checked against their records this often, also without new commits.
 pub(crate) const RECHECK_INTERVAL: Duration = Duration::from_secs(300);
+/// Rows are counted again after this many times the duration of the last census. That matters only while `DELETE FROM` has masked rows.
+pub(crate) const CENSUS_PAUSE_FACTOR: u32 = 200;
+/// That pause is no longer than this, even after a census that has waited for a dead server.
+pub(crate) const CENSUS_PAUSE_MAX: Duration = Duration::from_secs(3_600);
+/// An audit that has counted records of a day waits a second for each this many before it counts again: about an hour for a billion.
+pub(crate) const AUDITED_RECORDS_PER_SECOND: u64 = 250_000;
+/// An audit leaves out what expires within this time, because ClickHouse might remove it between two statements.
+pub(crate) const EXPIRY_MARGIN: Duration = Duration::from_secs(600);
+/// A tenant is quiet if no step is due, and its pending records have grown by less than the threshold of a step divided by this.
+pub(crate) const QUIET_GROWTH_DIVISOR: u64 = 20;
+/// The new commits of a quiet tenant wait this long.
+pub(crate) const QUIET_PAUSE: Duration = Duration::from_secs(150);
 /// A day that is up to date gets its next step after this time. Otherwise steady late records would keep older days from being built.
 pub(crate) const STEP_PAUSE: Duration = Duration::from_secs(20);
 /// A step that takes longer is not published. Sweeps are twice as far apart.

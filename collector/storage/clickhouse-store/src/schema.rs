@@ -7,7 +7,7 @@
 
 mod rollups;
 
-pub(crate) use rollups::{ROLLUP_DAYS, ROLLUP_KEYS};
+pub(crate) use rollups::{ROLLUP_DAYS, ROLLUP_KEYS, select_arrivals};
 
 use crate::client::{Client, Shards};
 use crate::error::ClickHouseError;

@@ -5,12 +5,15 @@
 //! - a query reads the records themselves for all else: late ones, recent ones, and the minutes that it divides ([`coverage`]);
 //! - the rows of a step count only once a state names them, and each state is complete in itself. So any number of collectors may
 //!   build rollups at once, and fail at any point ([`build`]);
+//! - a day is built again if rows were removed from its tables outside the collectors ([`audit`]);
 //! - a row has the columns of a record for the fields that its [`Rollup`] keeps, so the same SQL filters both.
 //!
 //! docs/decisions/0070-rollups-in-clickhouse.md has the alternatives. Start at [`CountSources::new`].
 
+mod audit;
 mod build;
 pub(super) mod calls;
+mod census;
 mod coverage;
 mod days;
 mod kinds;

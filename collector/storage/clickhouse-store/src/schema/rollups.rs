@@ -58,7 +58,7 @@ pub(super) fn schema(database: &str, deployment: Deployment<'_>) -> Vec<String> 
             "{} TO {} AS\n{}",
             deployment.create("MATERIALIZED VIEW", database, &format!("{}_arrivals", signal.name())),
             deployment.local_table(database, "arrivals"),
-            arrivals(signal, &deployment.local_table(database, signal.name()))
+            select_arrivals(signal, &deployment.local_table(database, signal.name()))
         ));
     }
     all
@@ -71,12 +71,13 @@ pub(super) fn list_existing_records(database: &str, deployment: Deployment<'_>) 
         format!(
             "INSERT INTO `{database}`.arrivals{suffix} (tenant, signal, minute, run, last_sequence, records, last_end, expires)\n\
              SETTINGS distributed_foreground_insert = 1\n{}",
-            arrivals(signal, &format!("`{database}`.{}{suffix}", signal.name()))
+            select_arrivals(signal, &format!("`{database}`.{}{suffix}", signal.name()))
         )
     })
 }
 
-fn arrivals(signal: Signal, table: &str) -> String {
+/// The rows of `arrivals` for the records of a table. A `WHERE` clause may follow its name.
+pub(crate) fn select_arrivals(signal: Signal, table: &str) -> String {
     let duration = if signal == Signal::Spans { "least(greatest(duration, 0), toInt64(4e18))" } else { "0" };
     format!(
         "SELECT tenant, '{}' AS signal, toRelativeMinuteNum(time) AS minute, run, max(sequence) AS last_sequence, count() AS records,\n    \

@@ -1,8 +1,10 @@
-//! Advances the frontier of each day in steps, and starts a day again after a delete.
+//! Advances the frontier of each day in steps, and starts a day again after a delete or a failed audit.
 //!
 //! Start at [`RollupBuilder::advance`].
 
 use super::super::{ClickHouseStore, View};
+use super::audit::{AuditedDay, DayAudit};
+use super::census::RowCensus;
 use super::days::{
     DAY_MINUTES, DayState, HOUR_MINUTES, PendingMinute, is_among, is_within, map_value, minute_at, time_range,
 };
@@ -12,11 +14,12 @@ use crate::commits::Run;
 use crate::condition::{Streams, all_of, any_of};
 use crate::error::ClickHouseError;
 use crate::limits::{
-    ATTRIBUTE_KEYS_MAX, LOOKUP_BYTES_MAX, RECHECK_INTERVAL, ROLLUP_DELAY, ROLLUP_TIMEOUT, SINGLE_THREAD_RECORDS_MAX,
-    SORTED_DURATION_BYTES, STEP_AGE_MAX, STEP_PAUSE, STEP_RECORDS,
+    ATTRIBUTE_KEYS_MAX, CENSUS_PAUSE_FACTOR, CENSUS_PAUSE_MAX, LOOKUP_BYTES_MAX, QUIET_GROWTH_DIVISOR, QUIET_PAUSE,
+    RECHECK_INTERVAL, ROLLUP_DELAY, ROLLUP_TIMEOUT, SINGLE_THREAD_RECORDS_MAX, SORTED_DURATION_BYTES, STEP_AGE_MAX,
+    STEP_PAUSE, STEP_RECORDS,
 };
 use crate::row_binary::RowReader;
-use crate::statement::{Parameters, Statement};
+use crate::statement::Parameters;
 use basics::TenantId;
 use model::Signal;
 use record_store::{FetchError, FetchWatch};
@@ -33,6 +36,11 @@ pub struct RollupBuilder {
     /// The runs whose last step this builder has published, each with the number of its next step. No other run may be continued.
     open_runs: HashMap<u64, u64>,
     schedules: HashMap<(TenantId, Signal), Schedule>,
+    /// The monotonic time of the next recheck. All tenants share it, so that one census serves them.
+    recheck_at: Duration,
+    /// The latest one; `None` until one has succeeded.
+    census: Option<RowCensus>,
+    census_at: Duration,
 }
 
 /// When a tenant's signal needs work again. All times are monotonic.
@@ -40,7 +48,13 @@ pub struct RollupBuilder {
 struct Schedule {
     /// While the commits are these, only a recheck is needed.
     idle_commits: BTreeSet<(u64, u64)>,
+    /// Equal to the builder's if the current recheck is done.
     recheck_at: Duration,
+    /// Until then, only a recheck is needed whatever the commits are.
+    quiet_until: Duration,
+    /// About the number of records beyond the frontiers, when they were last read.
+    pending_records: u64,
+    audits: HashMap<u64, DayAudit>,
     /// The days that are up to date or have failed, each with the time of its next step.
     paused_days: HashMap<u64, Duration>,
     /// The pause after a day's last failure. Each attempt leaves rows behind, so it doubles.
@@ -73,7 +87,15 @@ struct StepPlan {
 impl RollupBuilder {
     /// A day gets a step once queries would have to read `records_min` of its records.
     pub fn new(store: ClickHouseStore, records_min: u64) -> RollupBuilder {
-        RollupBuilder { store, records_min, open_runs: HashMap::new(), schedules: HashMap::new() }
+        RollupBuilder {
+            store,
+            records_min,
+            open_runs: HashMap::new(),
+            schedules: HashMap::new(),
+            recheck_at: Duration::ZERO,
+            census: None,
+            census_at: Duration::ZERO,
+        }
     }
 
     /// Takes at most one step for each day of a tenant, the newest day first. Returns about how many records still wait for a step. Blocks.
@@ -82,10 +104,28 @@ impl RollupBuilder {
         if view.runs.is_empty() || !view.client().has_rollups() || view.is_incomplete.load(Ordering::Relaxed) {
             return Ok(0);
         }
+        self.begin_recheck_if_due(&view, watch)?;
         let mut schedule = self.schedules.remove(&(tenant, signal)).unwrap_or_default();
         let result = self.advance_days(&view, signal, &mut schedule, watch);
         self.schedules.insert((tenant, signal), schedule);
         result
+    }
+
+    fn begin_recheck_if_due(&mut self, view: &View, watch: &dyn FetchWatch) -> Result<(), RollupError> {
+        let clock = &view.shared.clock;
+        let began = clock.monotonic();
+        if began < self.recheck_at {
+            return Ok(());
+        }
+        self.recheck_at = began + timers::scaled(RECHECK_INTERVAL);
+        if began < self.census_at {
+            return Ok(());
+        }
+        let census = view.watched(RowCensus::read(view.client(), view.now), watch)?;
+        let took = clock.monotonic().saturating_sub(began);
+        self.census_at = began + timers::scaled(CENSUS_PAUSE_MAX.min(took * CENSUS_PAUSE_FACTOR));
+        self.census = Some(census?);
+        Ok(())
     }
 
     fn advance_days(
@@ -98,27 +138,29 @@ impl RollupBuilder {
         let clock = &view.shared.clock;
         let began = clock.monotonic();
         let commits = view.runs.iter().chain(&*view.deletes).map(|run| (run.run, run.next_sequence)).collect();
-        let is_recheck = began >= schedule.recheck_at;
-        if !is_recheck && schedule.idle_commits == commits {
+        let is_recheck = schedule.recheck_at != self.recheck_at;
+        if !is_recheck && (schedule.idle_commits == commits || began < schedule.quiet_until) {
             return Ok(0);
         }
         schedule.idle_commits.clear();
+        schedule.quiet_until = Duration::ZERO;
         schedule.paused_days.retain(|_, until| *until > began);
         let mut states = view.watched(view.read_days(0..=u64::MAX), watch)??;
-        let mut invalid =
-            Vec::from_iter(states.iter().filter(|state| view.has_deleted_from(state)).map(|state| state.day));
-        if is_recheck {
-            schedule.recheck_at = began + timers::scaled(RECHECK_INTERVAL);
-            invalid.extend(view.watched(dropped_days(view, &states), watch)??);
+        for state in states.iter_mut().filter(|state| view.has_deleted_from(state)) {
+            start_again(view, state, watch)?;
         }
-        for state in states.iter_mut().filter(|state| invalid.contains(&state.day)) {
-            *state = DayState { version: state.version + 1, ..DayState::empty(state.day) };
-            view.watched(view.publish_day(state), watch)??;
+        schedule.recheck_at = self.recheck_at;
+        if is_recheck && let Some(census) = &self.census {
+            schedule.audit_days(view, signal, census, &mut states, watch)?;
         }
         let settled = minute_at(view.now.saturating_sub(timers::scaled(ROLLUP_DELAY)));
         let recheck_minute = minute_at(view.now.saturating_add(RECHECK_INTERVAL));
         let pending = view.watched(view.read_pending(&states, 0..recheck_minute), watch)??;
         let mut is_idle = pending.last().is_none_or(|last| last.minute < settled);
+        let pending_records = record_count(&pending);
+        let growth = pending_records.abs_diff(schedule.pending_records);
+        schedule.pending_records = pending_records;
+        let mut is_quiet = growth < self.records_min / QUIET_GROWTH_DIVISOR;
         let mut stepped = 0;
         let mut backlog = 0;
         for minutes in pending.chunk_by(|left, right| left.minute / DAY_MINUTES == right.minute / DAY_MINUTES).rev() {
@@ -127,6 +169,7 @@ impl RollupBuilder {
             let minutes = &minutes[..minutes.partition_point(|pending| pending.minute < settled)];
             let Some(plan) = StepPlan::new(state, minutes, settled, self.records_min) else { continue };
             is_idle = false;
+            is_quiet = false;
             if schedule.paused_days.contains_key(&day) {
                 continue;
             }
@@ -145,6 +188,9 @@ impl RollupBuilder {
         }
         if is_idle {
             schedule.idle_commits = commits;
+        }
+        if is_quiet {
+            schedule.quiet_until = began + timers::scaled(QUIET_PAUSE);
         }
         Ok(backlog - stepped)
     }
@@ -201,6 +247,9 @@ impl RollupBuilder {
                 watch,
             )??;
         }
+        if !hours.is_empty() {
+            view.watched(view.client().execute_long(&step.count_rows(&hours), ROLLUP_TIMEOUT, threads_max), watch)??;
+        }
         // The reads of a snapshot skip a shard that is down.
         if view.is_incomplete.load(Ordering::Relaxed) {
             return Err(FetchError::Failed.into());
@@ -250,6 +299,42 @@ impl StepPlan {
 }
 
 impl Schedule {
+    /// Starts the days again whose rollups disagree with their records.
+    fn audit_days(
+        &mut self,
+        view: &View,
+        signal: Signal,
+        census: &RowCensus,
+        states: &mut Vec<DayState>,
+        watch: &dyn FetchWatch,
+    ) -> Result<(), RollupError> {
+        // A day that `arrivals` lacks would never get its first step.
+        for day in census.unlisted_days(signal) {
+            let empty = DayState::empty(day);
+            if states.iter().all(|state| state.day != day) && !view.positions(&empty).is_empty() {
+                states.push(empty);
+            }
+        }
+        states.sort_by_key(|state| state.day);
+        self.audits.retain(|day, _| states.iter().any(|state| state.day == *day));
+        for state in states.iter_mut().rev() {
+            let counts = census.day_counts(&view.tenant, signal, state.day);
+            let horizon = census.expiry_horizon(view.shared.clock.now());
+            let day = AuditedDay { view, signal, state, counts, horizon };
+            let audit = self.audits.entry(state.day).or_default();
+            let Some(disagreement) = view.watched(audit.run(&day), watch)?? else { continue };
+            tracing::warn!(
+                tenant = %view.tenant,
+                signal = signal.name(),
+                day = %state.start(),
+                reason = disagreement.reason(),
+                "counts from the rollups of a day were wrong; the rollups are built again"
+            );
+            start_again(view, state, watch)?;
+        }
+        Ok(())
+    }
+
     fn note_failure(&mut self, day: u64, now: Duration) {
         let pause = self.backoffs.entry(day).or_insert(STEP_PAUSE);
         *pause = STEP_AGE_MAX.min(2 * *pause);
@@ -290,29 +375,11 @@ impl Step<'_> {
     }
 }
 
-/// The days whose first records or rows are gone, because an operator has emptied a table or dropped the day.
-async fn dropped_days(view: &View, states: &[DayState]) -> Result<Vec<u64>, ClickHouseError> {
-    let mut days = Vec::new();
-    if states.is_empty() {
-        return Ok(days);
-    }
-    for table in [view.signal.name(), "rollups"] {
-        let first = first_minutes(view, table).await?;
-        let dropped =
-            states.iter().filter(|state| first.get(&state.day).copied().unwrap_or(u64::MAX) > state.first_minute);
-        days.extend(dropped.map(|state| state.day));
-    }
-    Ok(days)
-}
-
-/// For each day, the first minute that has a row of any tenant. ClickHouse takes these from the metadata of its parts.
-async fn first_minutes(view: &View, table: &str) -> Result<HashMap<u64, u64>, ClickHouseError> {
-    let sql = format!(
-        "SELECT toUInt64(toRelativeMinuteNum(min(time))) FROM {} GROUP BY toDate(time)",
-        view.client().table(table)
-    );
-    let minutes = view.client().look_up(&Statement::plain(sql), Shards::All, |row| row.u64()).await?;
-    Ok(minutes.into_iter().map(|minute| (minute / DAY_MINUTES, minute)).collect())
+/// Replaces a state with one that has no rollups, so that queries read the records of its day.
+fn start_again(view: &View, state: &mut DayState, watch: &dyn FetchWatch) -> Result<(), RollupError> {
+    *state = DayState { version: state.version + 1, ..DayState::empty(state.day) };
+    view.watched(view.publish_day(state), watch)??;
+    Ok(())
 }
 
 fn record_count(minutes: &[PendingMinute]) -> u64 {

@@ -42,7 +42,7 @@ pub(super) struct DayState {
     pub(super) retentions: BTreeSet<u64>,
     /// The hashes of their attribute keys; incomplete with more than [`ATTRIBUTE_KEYS_MAX`].
     pub(super) keys: BTreeSet<u64>,
-    /// The minute of the first record; `u64::MAX` without any.
+    /// The minute of the first record; `u64::MAX` without any. Only earlier collectors use it.
     pub(super) first_minute: u64,
 }
 
@@ -64,6 +64,10 @@ impl DayState {
 
     pub(super) fn minutes(&self) -> Range<u64> {
         self.day * DAY_MINUTES..(self.day + 1) * DAY_MINUTES
+    }
+
+    pub(super) fn start(&self) -> Timestamp {
+        time_range(self.minutes()).start
     }
 
     pub(super) fn may_have_attribute(&self, key: &str) -> bool {

@@ -5,7 +5,7 @@
 use super::super::View;
 use super::super::counts::{NEWEST, bucket_start, counts_by, example, step_start};
 use super::super::plan::NANOS;
-use super::days::{DayState, HOUR_MINUTES, MINUTE, is_within, map_value};
+use super::days::{DayState, HOUR_MINUTES, MINUTE, is_among, is_within, map_value};
 use super::kinds::{Rollup, stream_group};
 use crate::condition::{DURATION_NANOS_MAX, Streams};
 use crate::limits::{ATTRIBUTE_KEYS_MAX, GROUPED_STREAMS_MAX, LISTED_STREAMS_MAX};
@@ -13,10 +13,12 @@ use crate::literals::{STATEMENT_KEYS, with_equal_literals};
 use crate::schema::ROLLUP_KEYS;
 use crate::statement::{Parameters, Statement};
 use model::{Signal, ValueKind};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The SQL for how long a record is kept, in seconds; 0 if that is beyond the last `DateTime`.
 pub(super) const RETENTION: &str = "toUInt32(if(toUInt32(expires) = 4294967295, 0, toUInt32(expires) - intDiv(toUnixTimestamp64Nano(time), 1000000000)))";
+/// The `rollup_name` of the rows that say how many other rows their step has written.
+pub(super) const ROW_COUNTS: &str = "row counts";
 /// How the rows of an hour's minutes are merged.
 const MERGED: [(&str, &str); 11] = [
     ("time", "min(time)"),
@@ -98,6 +100,27 @@ impl Step<'_> {
         );
         let values = [&keys.map(|name| (name, name))[..], &MERGED].concat();
         self.insert(HOUR_MINUTES, &values, &rows, parameters)
+    }
+
+    /// Writes [`ROW_COUNTS`], after all other rows. Those must be in these hours. A count expires with the first of its rows.
+    pub(super) fn count_rows(&self, hours: &BTreeSet<u64>) -> Statement {
+        let mut parameters = Parameters::default();
+        let minutes = Vec::from_iter(hours.iter().flat_map(|hour| hour * HOUR_MINUTES..(hour + 1) * HOUR_MINUTES));
+        let rows = format!(
+            "{} AND {} AND run = {} AND step = {} GROUP BY toStartOfHour(time), toDate(expires)",
+            self.view.own_rows("rollups", &mut parameters),
+            is_among(&minutes, &mut parameters),
+            parameters.number("UInt64", self.run),
+            parameters.number("UInt64", self.number),
+        );
+        let name = format!("'{ROW_COUNTS}'");
+        let values = [
+            ("rollup_name", &name[..]),
+            ("time", "min(time)"),
+            ("expires", "min(expires)"),
+            ("record_count", "count()"),
+        ];
+        self.insert(0, &values, &rows, parameters)
     }
 
     /// The `FROM` and `WHERE` clauses for the records.
