@@ -33,6 +33,8 @@ pub enum Statistic {
     Page,
     /// Processor time of queries, over that of a hand-written SQL statement.
     Queries,
+    /// The statements of a collector without senders and queries.
+    Idle,
 }
 
 /// The settings of a run.
@@ -71,6 +73,7 @@ pub fn run(settings: &ClickHouseSettings) -> io::Result<()> {
             Statistic::Seen => reading::seen(&mut run),
             Statistic::Page => reading::page(&mut run, settings),
             Statistic::Queries => queries::run(&mut run, settings),
+            Statistic::Idle => reading::idle(&mut run),
         }?;
     }
     run.report.end(&run.stats, 0)

@@ -96,6 +96,8 @@ impl InClickHouse {
             writers: writers.iter().map(Writer::stats).chain([samples.stats()]).collect(),
             known: Arc::default(),
             rollup_failures: Arc::default(),
+            documents: Documents::new(client.clone()),
+            polls: Arc::default(),
             missing: components.missing.clone(),
             client,
             store,
@@ -133,7 +135,7 @@ impl InClickHouse {
     }
 
     pub(crate) fn storage(&self) -> Storage {
-        Storage::ClickHouse(Documents::new(self.presence.client.clone()), Handle::current())
+        Storage::ClickHouse(Box::new(self.presence.clone()), Handle::current())
     }
 
     pub(crate) fn start(&mut self) {
@@ -148,7 +150,7 @@ impl InClickHouse {
         let shutdown = self.shutdown.clone();
         self.tasks.spawn("clickhouse descriptions and deletes", async move {
             tokio::select! {
-                () = descriptions.run(&presence.client, &sources) => {}
+                () = descriptions.run(&presence, &sources) => {}
                 () = apply_series_deletes(&presence, &sources.fleet) => {}
                 () = shutdown.requested() => {}
             }
@@ -157,7 +159,7 @@ impl InClickHouse {
             "clickhouse rollups",
             build_rollups(self.presence.clone(), self.rollup_threshold, self.shutdown.clone()),
         );
-        start_call_pairing(&self.tasks, &self.presence.store, &self.sources, &self.shutdown);
+        start_call_pairing(&self.tasks, &self.presence, &self.sources, &self.shutdown);
         self.tasks.spawn("clickhouse presence", self.presence.clone().run(self.shutdown.clone()));
     }
 
@@ -183,6 +185,10 @@ impl OtherCollectors for Others {
             .iter()
             .find(|heartbeat| heartbeat.collector == collector)
             .map(|heartbeat| heartbeat.name.clone())
+    }
+
+    fn refresh(&self) -> BoxFuture<'_, ()> {
+        Box::pin(self.0.refresh_if_old())
     }
 
     fn catch_up(&self) -> BoxFuture<'_, ()> {

@@ -7,10 +7,12 @@
 
 use crate::components::{Components, Workers};
 use alerts::{Leadership, LeadershipResources, Lease, LeaseDocument, LeaseRenewer, RuleSource};
-use basics::{ByteReader, ErrorClass, StateFormat, StateLayout, error_chain, ignore_error};
+use basics::{ByteReader, ErrorClass, StateFormat, StateLayout, Timestamp, error_chain, ignore_error};
 use bucket::Bucket;
 use bytes::Bytes;
-use clickhouse_store::{ClickHouseError, Documents};
+use clickhouse_store::ClickHouseError;
+use clickhouse_writer::Presence;
+use model::CollectorId;
 use parking_lot::Mutex;
 use replication::shared::SharedError;
 use service::tenant_file::{AlterEntries, SharedEntries, TenantEntries};
@@ -24,7 +26,7 @@ const TOKEN_FORMAT: StateFormat =
     StateFormat { magic: *b"OTRBUCTK", version: 1, bytes_max: 8, layout: StateLayout::Single };
 /// The newest tokens that a document keeps. A data directory whose token was dropped adds its copy once more.
 const TOKENS_MAX: usize = 1024;
-/// How often the documents are read in ClickHouse. A collector reads its bucket until that succeeds once.
+/// How often the documents in ClickHouse are checked for new versions. A collector reads its bucket until that succeeds once.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The longest time for a change, with the attempts that other collectors' changes cost.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(20);
@@ -36,7 +38,7 @@ const MALFORMED: &str = "cannot read the shared entries; check that all collecto
 #[derive(Clone)]
 pub(crate) enum Storage {
     Bucket(Bucket),
-    ClickHouse(Documents, Handle),
+    ClickHouse(Box<Presence>, Handle),
 }
 
 /// The bodies of the two threads that keep documents and leases up to date.
@@ -61,7 +63,19 @@ enum Document {
     ClickHouse(Box<clickhouse_store::Document>),
 }
 
-struct InClickHouse(clickhouse_store::Document);
+/// How recent the read of a document must be.
+#[derive(Clone, Copy)]
+enum Freshness {
+    /// For a change, which must build on those of other collectors.
+    Newest,
+    /// It may lack the last few seconds, and then usually costs no request.
+    Recent,
+}
+
+struct InClickHouse {
+    document: clickhouse_store::Document,
+    presence: Presence,
+}
 
 #[derive(Debug, thiserror::Error)]
 enum ShareError {
@@ -92,7 +106,7 @@ pub(crate) fn connect(
             Storage::Bucket(bucket) => {
                 Document::Bucket(replication::shared::Document::new(bucket.clone(), local.name(), clock.clone()).into())
             }
-            Storage::ClickHouse(documents, _) => Document::ClickHouse(documents.named(local.name()).into()),
+            Storage::ClickHouse(presence, _) => Document::ClickHouse(presence.documents.named(local.name()).into()),
         };
         let shared = Arc::new(SharedFile { storage: storage.clone(), token, document: Mutex::new((document, 0)) });
         local.share(shared.clone());
@@ -101,27 +115,31 @@ pub(crate) fn connect(
     let entries = EntryFollower(storage.clone(), files.collect());
     let leases = match storage {
         Storage::Bucket(_) => None,
-        Storage::ClickHouse(documents, runtime) => {
-            Some(LeaseRenewers(runtime, lease_duties(&documents, components, workers, context)))
+        Storage::ClickHouse(presence, runtime) => {
+            Some(LeaseRenewers(runtime, lease_duties(&presence, components, workers, context)))
         }
     };
     workers.sharing = Some(SharingWorkers { entries, leases });
 }
 
 fn lease_duties(
-    documents: &Documents,
+    presence: &Presence,
     components: &Components,
     workers: &mut Workers,
     context: &ProcessContext,
 ) -> [LeaseRenewer<InClickHouse>; 3] {
+    let refreshing = presence.clone();
+    let runtime = Handle::current();
     let resources = Arc::new(LeadershipResources {
+        refresh: Box::new(move || runtime.block_on(refreshing.refresh_if_old())),
         book: components.book.clone(),
         missing: components.missing.clone(),
         clock: context.clock.clone(),
         rank: u8::from(components.alert_receivers.counts().next().is_some()),
     });
     let [files, saved, watcher] = ["alerts", "saved-rule-alerts", "findings"].map(|name| {
-        Lease::new(InClickHouse(documents.named(name)), components.logs.store.collector(), context.clock.clone())
+        let document = InClickHouse { document: presence.documents.named(name), presence: presence.clone() };
+        Lease::new(document, components.logs.store.collector(), context.clock.clone())
     });
     workers.rules.files.leadership = Leadership::leased(files.0, RuleSource::Files, resources.clone());
     workers.rules.saved.leadership = Leadership::leased(saved.0, RuleSource::Saved, resources);
@@ -147,10 +165,11 @@ impl Document {
         }
     }
 
-    async fn refresh(&mut self) -> Result<(), ShareError> {
-        match self {
-            Document::Bucket(document) => Ok(document.refresh().await?),
-            Document::ClickHouse(document) => Ok(document.refresh().await?),
+    async fn refresh(&mut self, freshness: Freshness) -> Result<(), ShareError> {
+        match (self, freshness) {
+            (Document::Bucket(document), _) => Ok(document.refresh().await?),
+            (Document::ClickHouse(document), Freshness::Newest) => Ok(document.refresh().await?),
+            (Document::ClickHouse(document), Freshness::Recent) => Ok(document.follow().await?),
         }
     }
 
@@ -164,15 +183,19 @@ impl Document {
 
 impl LeaseDocument for InClickHouse {
     fn newest(&self) -> (u64, Option<&Bytes>) {
-        (self.0.number(), self.0.content())
+        (self.document.number(), self.document.content())
+    }
+
+    fn last_heartbeat(&self, collector: CollectorId) -> Option<Timestamp> {
+        self.presence.last_heartbeat(collector)
     }
 
     async fn refresh(&mut self) -> Result<(), BoxError> {
-        self.0.refresh().await.map_err(BoxError::from)
+        self.document.follow().await.map_err(BoxError::from)
     }
 
     async fn try_write(&mut self, content: Bytes) -> Result<bool, BoxError> {
-        self.0.try_write(content).await.map_err(BoxError::from)
+        self.document.try_write(content).await.map_err(BoxError::from)
     }
 }
 
@@ -204,7 +227,8 @@ impl EntryFollower {
         let mut are_failing = vec![false; files.len()];
         while !stop.is_requested() {
             for ((shared, local), was_failing) in files.iter().zip(&mut are_failing) {
-                let outcome = shared.update(&**local, &mut |_| None, stop.requested()).unwrap_or(Ok(()));
+                let outcome =
+                    shared.update(&**local, Freshness::Recent, &mut |_| None, stop.requested()).unwrap_or(Ok(()));
                 let is_first_failure = !*was_failing;
                 *was_failing = outcome.is_err();
                 if is_first_failure && let Err(error) = outcome {
@@ -233,12 +257,13 @@ impl SharedFile {
     fn update(
         &self,
         local: &dyn TenantEntries,
+        freshness: Freshness,
         alter: &mut AlterEntries<'_>,
         end: impl Future<Output = ()>,
     ) -> Option<Result<(), ShareError>> {
         let (document, followed) = &mut *self.document.lock();
         let work = async {
-            let entries = self.exchange(document, local, alter).await?;
+            let entries = self.exchange(document, local, freshness, alter).await?;
             if let Some(entries) = entries
                 && *followed != document.newest().0
             {
@@ -260,10 +285,11 @@ impl SharedFile {
         &self,
         document: &mut Document,
         local: &dyn TenantEntries,
+        freshness: Freshness,
         alter: &mut AlterEntries<'_>,
     ) -> Result<Option<Bytes>, ShareError> {
         loop {
-            document.refresh().await?;
+            document.refresh(freshness).await?;
             let content = document.newest().1.map(|content| split(content).ok_or(ShareError::Malformed)).transpose()?;
             let (mut tokens, mut entries) = content.map_or((Vec::new(), None), |(tokens, rest)| (tokens, Some(rest)));
             let is_joining = !tokens.contains(&self.token);
@@ -288,7 +314,7 @@ impl SharedEntries for SharedFile {
         if matches!(&self.storage, Storage::Bucket(bucket) if bucket.is_unreachable()) {
             return Err(ApiError::new(ErrorClass::Unavailable, AWAY));
         }
-        let outcome = self.update(local, alter, async { tokio::time::sleep(CHANGE_TIMEOUT).await });
+        let outcome = self.update(local, Freshness::Newest, alter, async { tokio::time::sleep(CHANGE_TIMEOUT).await });
         let outcome = outcome.ok_or_else(|| ApiError::new(ErrorClass::Unavailable, AWAY))?;
         outcome.map_err(|error| {
             tracing::warn!(document = local.name(), error = error_chain(&error), "a change could not be saved");

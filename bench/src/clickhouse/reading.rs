@@ -27,6 +27,8 @@ const FIRST_PAGE_CPU_GOAL: f64 = 0.05;
 const GROWTH_GOAL: f64 = 1.3;
 const ROLLUP_CPU_GOAL: f64 = 1.25;
 const IDLE_STATEMENTS_GOAL: f64 = 60.0;
+/// After its start, a collector joins the shared documents and stores its first logs.
+const IDLE_SETTLE: Duration = Duration::from_secs(45);
 const QUERY_LOG: &str = "<query_log><database>system</database><table>query_log</table></query_log>";
 
 /// From the yes of one collector until the other has counted the request.
@@ -143,19 +145,46 @@ pub(super) fn page(run: &mut Run, settings: &ClickHouseSettings) -> io::Result<(
     let busiest = cpu.iter().max().copied().unwrap_or_default().div_duration_f64(cpu.iter().sum());
     run.put("busiest_shard_percent", 100.0 * busiest, BUSIEST_GOAL_PERCENT);
 
-    let before = logged(&servers, "countIf(type = 'QueryStart')")?;
-    thread::sleep(Duration::from_secs(60));
-    run.put(
-        "idle_statements_a_minute",
-        logged(&servers, "countIf(type = 'QueryStart')")? - before,
-        IDLE_STATEMENTS_GOAL,
-    );
+    idle_minute(run, &servers, &reader)?;
     reader.terminate(crate::day::TIMEOUT).map_err(io::Error::other)?;
     if let Some(baseline) = &settings.baseline {
         run.report.line("the earlier build");
         let earlier = first_page_cpu(run, &servers, Some(baseline), hour)?;
         run.put("first_page_cpu_ratio", costs[0].cpu_seconds / earlier, FIRST_PAGE_CPU_GOAL);
     }
+    Ok(())
+}
+
+/// The same minute as at the end of [`page`], on empty tables, and with a second collector on another server.
+pub(super) fn idle(run: &mut Run) -> io::Result<()> {
+    let mut servers = Servers::start(3)?;
+    servers.clickhouse.nodes[0].restart_with(QUERY_LOG)?;
+    let collector = servers.collector(0)?;
+    let _other = servers.collector(1)?;
+    thread::sleep(IDLE_SETTLE);
+    idle_minute(run, &servers, &collector)
+}
+
+/// Counts the statements that the collector of the first server sends in a minute without requests.
+fn idle_minute(run: &mut Run, servers: &Servers, collector: &OutriggerProcess) -> io::Result<()> {
+    let node = &servers.clickhouse.nodes[0];
+    let start = node.sql("SELECT now64(6)")?;
+    let cpu_seconds = servers.cpu_seconds(collector, || {
+        thread::sleep(Duration::from_secs(60));
+        Ok(())
+    })?;
+    node.sql("SYSTEM FLUSH LOGS")?;
+    let statements = format!(
+        "FROM system.query_log WHERE is_initial_query AND type = 'QueryStart' AND event_time_microseconds > toDateTime64('{start}', 6) \
+         AND event_time_microseconds <= toDateTime64('{start}', 6) + INTERVAL 1 MINUTE"
+    );
+    let kinds =
+        format!("SELECT count(), query_kind, arrayStringConcat(tables, ' ') {statements} GROUP BY ALL ORDER BY 1 DESC");
+    for line in node.sql(&kinds)?.lines() {
+        run.report.line(&format!("  {}", line.replace("outrigger.", "")));
+    }
+    run.report.line(&format!("idle: the servers and the collector took {cpu_seconds:.1} s in a minute"));
+    run.put("idle_statements_a_minute", servers.number(&format!("SELECT count() {statements}"))?, IDLE_STATEMENTS_GOAL);
     Ok(())
 }
 

@@ -1,7 +1,7 @@
 //! Servers that other people have configured, and change while collectors run.
 
 use super::operation::with_keys;
-use super::{Fleet, QUERY_LOG, build_plan, json};
+use super::{Fleet, QUERY_LOG, build_plan, json, process_name};
 use crate::calls::{finds, gauge, send_json, send_logs, value};
 use crate::endings::start_ready;
 use serde_json::{Value, json};
@@ -143,6 +143,8 @@ fn a_shard_without_the_earlier_commits_hides_nothing_from_its_collector() {
     send_logs(&writer, &["early"]);
     finds(&reader, "early", 1);
     eventually("most reads of commits stay on one server", || {
+        // Queries are what makes a collector read only the commits.
+        query(&reader, "early | stats count()");
         node.sql("SYSTEM FLUSH LOGS").unwrap();
         let reads =
             "FROM system.query_log WHERE is_initial_query AND startsWith(query, 'SELECT tenant, signal, collector')";
@@ -157,4 +159,17 @@ fn a_shard_without_the_earlier_commits_hides_nothing_from_its_collector() {
             query(&reader, &format!("round{round} | stats count()"))["rows"] == json!([[1]])
         });
     }
+}
+
+#[test]
+fn an_unreadable_table_of_descriptions_does_not_hide_the_other_collectors() {
+    let fleet = Fleet::for_one_server();
+    let first = fleet.start("a");
+    fleet.clickhouse.nodes[0].sql("DROP TABLE outrigger.descriptions").unwrap();
+    let second = fleet.start("b");
+    let name = process_name(&second);
+    eventually("the new collector is listed as live", || {
+        let listed = json(first.web, "/api/v1/collectors")["collectors"].take();
+        listed.as_array().unwrap().iter().any(|entry| entry["name"] == *name && entry["state"] == "live")
+    });
 }

@@ -4,15 +4,16 @@
 //! no lookup completes in time counts as if the other side sent no spans. See docs/decisions/0056-pair-calls-through-clickhouse.md.
 
 use crate::limits::{PAIRING_INTERVAL, PAIRING_TASKS, PAIRING_TIMEOUT};
+use crate::presence::Presence;
 use crate::sample_writer::MetricSources;
 use basics::TenantId;
-use clickhouse_store::ClickHouseStore;
 use parking_lot::Mutex;
 use record_store::FetchWatch;
 use service::{Shutdown, Tasks};
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::runtime::Handle;
 use tokio::task::block_in_place;
 use tokio::time::{Instant, timeout_at};
 
@@ -23,14 +24,14 @@ type Turns = Arc<Mutex<HashMap<TenantId, Instant>>>;
 struct Deadline<'a>(Instant, &'a Shutdown);
 
 /// Starts the lookups, which run until `shutdown`.
-pub fn start_call_pairing(tasks: &Tasks, store: &ClickHouseStore, sources: &MetricSources, shutdown: &Shutdown) {
+pub fn start_call_pairing(tasks: &Tasks, presence: &Presence, sources: &MetricSources, shutdown: &Shutdown) {
     let turns = Turns::default();
     for _ in 0..PAIRING_TASKS {
-        tasks.spawn("clickhouse call pairing", run(turns.clone(), store.clone(), sources.clone(), shutdown.clone()));
+        tasks.spawn("clickhouse call pairing", run(turns.clone(), presence.clone(), sources.clone(), shutdown.clone()));
     }
 }
 
-async fn run(turns: Turns, store: ClickHouseStore, sources: MetricSources, shutdown: Shutdown) {
+async fn run(turns: Turns, presence: Presence, sources: MetricSources, shutdown: Shutdown) {
     let mut next = Instant::now();
     while timeout_at(next, shutdown.requested()).await.is_err() {
         next = Instant::now() + PAIRING_INTERVAL;
@@ -39,7 +40,7 @@ async fn run(turns: Turns, store: ClickHouseStore, sources: MetricSources, shutd
             continue;
         }
         for (_, tenant) in sources.ingest.tenants().all().into_iter().filter(|(_, id)| take_turn(&turns, *id)) {
-            block_in_place(|| look_up(tenant, &store, &sources, &shutdown));
+            block_in_place(|| look_up(tenant, &presence, &sources, &shutdown));
             turns.lock().insert(tenant, next);
         }
     }
@@ -57,13 +58,17 @@ fn take_turn(turns: &Turns, tenant: TenantId) -> bool {
     is_due
 }
 
-fn look_up(tenant: TenantId, store: &ClickHouseStore, sources: &MetricSources, shutdown: &Shutdown) {
+fn look_up(tenant: TenantId, presence: &Presence, sources: &MetricSources, shutdown: &Shutdown) {
     let MetricSources { ingest, fleet, collector, .. } = sources;
+    let lookups = fleet.span_lookups(tenant, ingest.now());
+    if !lookups.is_empty() {
+        Handle::current().block_on(presence.refresh_if_old());
+    }
     let deadline = Deadline(Instant::now() + PAIRING_TIMEOUT, shutdown);
     // The fetched spans are counted by way of the write-ahead log. Otherwise a replay would reach lower totals, which
     // `rate` would read as a counter reset.
-    for lookup in fleet.span_lookups(tenant, ingest.now()) {
-        store.find_remote_spans(tenant, *collector, &lookup, &deadline, &mut |spans| {
+    for lookup in lookups {
+        presence.store.find_remote_spans(tenant, *collector, &lookup, &deadline, &mut |spans| {
             if let Some(sides) = fleet.needed_sides(tenant, spans) {
                 ingest.append_remote_sides(tenant, sides);
             }

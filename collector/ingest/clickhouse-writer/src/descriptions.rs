@@ -1,9 +1,10 @@
 //! Tells the other collectors what senders said about their metrics here, and learns what they said there.
 
-use crate::limits::{DESCRIPTIONS_INTERVAL, HEARTBEAT_INTERVAL, OVERDUE};
+use crate::limits::{DESCRIPTIONS_INTERVAL, NEW_DESCRIPTIONS_INTERVAL, OVERDUE};
+use crate::presence::Presence;
 use crate::sample_writer::MetricSources;
 use basics::{TenantId, TenantName};
-use clickhouse_store::{Client, MetricDescription};
+use clickhouse_store::MetricDescription;
 use live_series::{FamilyView, RemoteFamilies};
 use parking_lot::RwLock;
 use pipeline::TenantDirectory;
@@ -28,7 +29,9 @@ impl Descriptions {
     }
 
     /// Exchanges them with ClickHouse every few seconds, until it is dropped. What fails is repeated.
-    pub async fn run(&self, client: &Client, sources: &MetricSources) {
+    pub async fn run(&self, presence: &Presence, sources: &MetricSources) {
+        let client = &presence.client;
+        let mut read_checksum = None;
         let mut published = HashSet::new();
         let mut read_at = None::<Instant>;
         let mut began = Instant::now();
@@ -38,6 +41,7 @@ impl Descriptions {
             if began.elapsed() >= DESCRIPTIONS_INTERVAL {
                 published = HashSet::new();
                 read_at = None;
+                read_checksum = None;
                 began = Instant::now();
             }
             let new = tokio::task::block_in_place(|| {
@@ -50,10 +54,14 @@ impl Descriptions {
             // predecessor, so that they include a row whose insert was still running.
             let now = Instant::now();
             let age_max = read_at.map_or(24 * DESCRIPTIONS_INTERVAL, |at| at.elapsed() + OVERDUE);
-            if let Ok(recent) = MetricDescription::read_recent(client, age_max).await {
+            let checksum = Some(presence.descriptions_checksum());
+            if checksum != read_checksum
+                && let Ok(recent) = MetricDescription::read_recent(client, age_max).await
+            {
+                read_checksum = checksum;
                 self.learn(recent, read_at.replace(now).is_none());
             }
-            tokio::time::sleep(2 * HEARTBEAT_INTERVAL).await;
+            tokio::time::sleep(NEW_DESCRIPTIONS_INTERVAL).await;
         }
     }
 

@@ -29,7 +29,7 @@ pub use descriptions::Descriptions;
 pub use error::WriterError;
 pub use mover::{MoveProgress, Mover, is_moving};
 pub use position_file::has_written;
-pub use presence::Presence;
+pub use presence::{PollState, Presence};
 pub use rollups::build_rollups;
 pub use sample_writer::{MetricSources, SampleWriter};
 pub use series_deletes::apply_series_deletes;

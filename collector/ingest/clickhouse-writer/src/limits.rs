@@ -13,20 +13,29 @@ pub(crate) const INSERT_SHARE_OF_BUDGET: u64 = 8;
 pub(crate) const RETRY_PAUSE: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(3));
 /// A lasting failure is logged this often.
 pub(crate) const LOG_INTERVAL: Duration = Duration::from_secs(30);
-/// How often the commits of all collectors are read. New records and deletes take up to this long to show after their
+/// A query first has the commits read again if they are older. New records and deletes take up to this long to show after their
 /// commit.
 pub(crate) const REFRESH_INTERVAL: Duration = Duration::from_millis(500);
-/// How often a collector publishes the time until which its data is complete. It reads the heartbeats of the others
-/// twice as often.
-pub(crate) const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(2);
-/// Of this many reads of the heartbeats, the first asks all shards. Together they must take less than `OVERDUE`.
-pub(crate) const NEAREST_HEARTBEAT_READS_MAX: u32 = 5;
+/// It waits at most this long for that read, and then runs with the earlier commits.
+pub(crate) const REFRESH_WAIT_MAX: Duration = Duration::from_secs(1);
+/// How often all small tables are read. A change of a shared document takes up to this long to reach another collector.
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_secs(3);
+/// The same while a collector is overdue or about to be, so that results name it neither too early nor for too long. Such a collector
+/// also publishes its heartbeat this often.
+pub(crate) const SHORT_POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// The short interval also applies after a collector has stored this many samples between two polls. They stay in memory until the next.
+pub(crate) const SAMPLES_PER_POLL_MAX: u64 = 10_000;
+/// How often a collector publishes the time until which its data is complete. Leases are renewed by writes of their own if this
+/// reaches five seconds.
+pub(crate) const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(4);
 /// Results say that a collector's records may be missing when they are this late. Clocks must agree to half of it. The
-/// other half must cover the normal age of a heartbeat, which is up to about four seconds: the intervals of inserts, of
-/// heartbeats and of their reads.
+/// other half must cover the normal age of a heartbeat that was just read: the intervals of inserts and of heartbeats.
 pub(crate) const OVERDUE: Duration = Duration::from_secs(10);
+const _: () = assert!(2 * (INSERT_INTERVAL.as_millis() + HEARTBEAT_INTERVAL.as_millis()) <= OVERDUE.as_millis());
 /// The longest saved commit. A commit has one row for each tenant of its insert.
 pub(crate) const COMMIT_BYTES_MAX: u64 = 1 << 20;
+/// How often new descriptions of metrics are published, and read if there are any.
+pub(crate) const NEW_DESCRIPTIONS_INTERVAL: Duration = Duration::from_secs(3);
 /// Descriptions of metrics that are in use are published again, and all are read anew, this often. ClickHouse expires a
 /// description a day after it was last published, so this must stay well below a day.
 pub(crate) const DESCRIPTIONS_INTERVAL: Duration = Duration::from_secs(3_600);

@@ -1,18 +1,25 @@
 //! Tells the other collectors how far this one has come, and learns what they have stored.
+//!
+//! An idle collector sends two statements: its heartbeat, and one read of all small tables. The commits are read more often only while
+//! queries ask for that, with [`Presence::refresh_if_old`].
 
 use crate::attempts::WriterStats;
-use crate::limits::{HEARTBEAT_INTERVAL, NEAREST_HEARTBEAT_READS_MAX, OVERDUE, REFRESH_INTERVAL};
+use crate::limits::{
+    HEARTBEAT_INTERVAL, OVERDUE, POLL_INTERVAL, REFRESH_INTERVAL, REFRESH_WAIT_MAX, SAMPLES_PER_POLL_MAX,
+    SHORT_POLL_INTERVAL,
+};
 use basics::{TenantId, TenantName, Timestamp, error_chain};
-use clickhouse_store::{ClickHouseError, ClickHouseStore, Client, Heartbeat};
+use clickhouse_store::{ClickHouseError, ClickHouseStore, Client, Documents, Heartbeat};
 use engine::{DataGap, MissingData};
-use model::CollectorId;
+use model::{CollectorId, Telemetry};
 use parking_lot::Mutex;
 use pipeline::Ingest;
 use service::Shutdown;
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
-use tokio::time::Instant;
+use tokio::sync::{Notify, watch};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 /// This collector among the others.
 #[derive(Clone)]
@@ -35,12 +42,65 @@ pub struct Presence {
     pub known: Arc<Mutex<Vec<Heartbeat>>>,
     /// Its attempts to update rollups that have failed.
     pub rollup_failures: Arc<AtomicU64>,
+    /// Gets the versions of the shared documents.
+    pub documents: Documents,
+    /// What the clones share about the reads in the background.
+    pub polls: Arc<PollState>,
+}
+
+/// The state of the background reads of a [`Presence`].
+#[derive(Debug, Default)]
+pub struct PollState {
+    /// A query waits for newer commits.
+    refresh_wanted: Notify,
+    /// Whether the last read of the commits has failed. It is sent after each read.
+    is_failing: watch::Sender<bool>,
+    /// A query has waited in vain, and no read has been quick since.
+    is_slow: AtomicBool,
+    /// When the heartbeats were last compared with the clock, in nanoseconds.
+    judged_at: AtomicI64,
+    descriptions_checksum: AtomicU64,
+    /// The time in the last heartbeat of this collector that all shards have.
+    announced: Mutex<Option<Timestamp>>,
 }
 
 impl Presence {
     /// Reads the commits of all collectors once.
     pub async fn refresh(&self) -> Result<(), ClickHouseError> {
         self.store.refresh(&|name| self.tenant_id(name)).await
+    }
+
+    /// Makes new snapshots show what was committed until half a second ago. It waits up to a second for that, and not at all while
+    /// ClickHouse fails or is slower than that. Concurrent callers share one read.
+    pub async fn refresh_if_old(&self) {
+        let began = Instant::now();
+        let is_fresh = || self.store.is_fresh(REFRESH_INTERVAL + began.elapsed());
+        if is_fresh() {
+            return;
+        }
+        let mut reads = self.polls.is_failing.subscribe();
+        self.polls.refresh_wanted.notify_one();
+        if self.polls.is_slow.load(Relaxed) {
+            return;
+        }
+        let refreshed = reads.wait_for(|is_failing| *is_failing || is_fresh());
+        if timeout(REFRESH_WAIT_MAX, refreshed).await.is_err() {
+            self.polls.is_slow.store(true, Relaxed);
+        }
+    }
+
+    /// The time in a collector's last heartbeat. It changes every few seconds while that collector stores its data.
+    pub fn last_heartbeat(&self, collector: CollectorId) -> Option<Timestamp> {
+        if collector == self.collector {
+            return *self.polls.announced.lock();
+        }
+        let known = self.known.lock();
+        known.iter().find(|other| other.collector == collector).map(|other| other.complete_until)
+    }
+
+    /// Changes when any collector has published a description of a metric.
+    pub(crate) fn descriptions_checksum(&self) -> u64 {
+        self.polls.descriptions_checksum.load(Relaxed)
     }
 
     /// A tenant may have sent data only to other collectors. It needs a local id before it can be queried here.
@@ -52,7 +112,10 @@ impl Presence {
 
     /// Says once how far this collector has come.
     pub async fn announce(&self) -> Result<(), ClickHouseError> {
-        self.heartbeat().publish(&self.client).await
+        let heartbeat = self.heartbeat();
+        heartbeat.publish(&self.client).await?;
+        *self.polls.announced.lock() = Some(heartbeat.complete_until);
+        Ok(())
     }
 
     /// Waits until the commits that were read cover all that any collector has acknowledged so far, or until it counts as overdue.
@@ -61,15 +124,14 @@ impl Presence {
         // the present time or becomes overdue before then.
         let now = self.ingest.now();
         let end = Instant::now() + OVERDUE + HEARTBEAT_INTERVAL;
-        // The list may lack a collector that has just started, and is empty just after the start of this one.
-        self.learn_heartbeats(Heartbeat::read_all(&self.client).await.ok());
         loop {
-            // This updates the entry of this collector. The entries of the others are refreshed by `run`.
+            // The known list may lack a collector that has just started, and is empty just after the start of this one.
+            self.learn_heartbeats(Heartbeat::read_all(&self.client).await.ok());
             self.report_overdue();
             if Instant::now() >= end || !self.known.lock().iter().any(|other| self.is_awaited(now, other)) {
                 break;
             }
-            tokio::time::sleep(REFRESH_INTERVAL / 5).await;
+            sleep(REFRESH_INTERVAL / 2).await;
         }
         // The commits are read last. A heartbeat follows the commits that it reports, so this read includes them.
         basics::ignore_error(self.refresh().await, "snapshots soon report that they are incomplete");
@@ -82,18 +144,21 @@ impl Presence {
         other.complete_until == Timestamp::MIN || (other.complete_until < now && !self.is_overdue(other))
     }
 
-    /// Reads the commits, and waits until the other collectors have done so too, unless they fail.
+    /// Reads the commits, and waits until the queries of other collectors see them too, unless those fail to read them.
     pub async fn spread(&self) {
-        // The others send no confirmation. A refresh that is already running may miss the commit, so the wait covers
-        // two intervals, and a margin for the reads themselves.
-        let (refreshed, ()) =
-            tokio::join!(self.refresh(), tokio::time::sleep(2 * REFRESH_INTERVAL + Duration::from_millis(200)));
+        // The others send no confirmation. Their queries accept commits of one interval ago. The rest of the wait is for
+        // collectors of earlier versions, which read in the background.
+        let pause = sleep(2 * REFRESH_INTERVAL + Duration::from_millis(200));
+        let (refreshed, ()) = tokio::join!(self.refresh(), pause);
         basics::ignore_error(refreshed, "snapshots soon report that they are incomplete");
     }
 
     /// Whether results report a collector as missing.
     pub fn is_overdue(&self, collector: &Heartbeat) -> bool {
-        collector.complete_until < self.ingest.now().saturating_sub(OVERDUE)
+        // The heartbeats of the others grow old between two reads, which says nothing about them.
+        let is_own = collector.collector == self.collector;
+        let time = if is_own { self.ingest.now() } else { Timestamp(self.polls.judged_at.load(Relaxed)) };
+        collector.complete_until < time.saturating_sub(OVERDUE)
     }
 
     /// Whether the data of this collector is overdue.
@@ -107,47 +172,90 @@ impl Presence {
             () = shutdown.requested() => {}
             () = self.keep_refreshing() => {}
             () = self.keep_announcing() => {}
-            () = self.keep_reporting_overdue() => {}
+            () = self.keep_polling() => {}
         }
     }
 
     async fn keep_refreshing(&self) {
-        let mut was_failing = false;
         loop {
-            tokio::time::sleep(REFRESH_INTERVAL).await;
-            let refreshed = self.store.poll(&|name| self.tenant_id(name)).await;
-            let is_first_failure = !was_failing;
-            was_failing = refreshed.is_err();
-            if is_first_failure && let Err(error) = refreshed {
-                let error = error_chain(&error);
-                tracing::warn!(
-                    error,
-                    "cannot read the commits in ClickHouse; results are incomplete until that succeeds"
-                );
+            self.polls.refresh_wanted.notified().await;
+            if self.store.is_fresh(REFRESH_INTERVAL) {
+                // Another read has come in between. Not all of them wake the waiting queries.
+                self.polls.is_failing.send_replace(false);
+                continue;
             }
+            let began = Instant::now();
+            self.note_refresh(self.store.refresh_cheaply(&|name| self.tenant_id(name)).await, began);
+            sleep_until(began + REFRESH_INTERVAL).await;
+        }
+    }
+
+    /// Wakes the queries that wait for commits.
+    fn note_refresh(&self, result: Result<(), ClickHouseError>, began: Instant) {
+        if began.elapsed() < REFRESH_WAIT_MAX {
+            self.polls.is_slow.store(false, Relaxed);
+        }
+        let was_failing = self.polls.is_failing.send_replace(result.is_err());
+        if !was_failing && let Err(error) = result {
+            let error = error_chain(&error);
+            tracing::warn!(error, "cannot read the commits in ClickHouse; results are incomplete until that succeeds");
         }
     }
 
     async fn keep_announcing(&self) {
-        // After a start the writers catch up within moments, and the others should learn that soon.
-        let mut pause = REFRESH_INTERVAL;
+        // After a start or an outage the writers catch up within moments, and the others should learn that soon.
+        let mut next = Instant::now() + REFRESH_INTERVAL;
         loop {
-            tokio::time::sleep(std::mem::replace(&mut pause, HEARTBEAT_INTERVAL)).await;
-            basics::ignore_error(self.announce().await, "the others report this collector as overdue");
+            sleep_until(next).await;
+            let began = Instant::now();
+            let is_late = self.is_overdue_after(HEARTBEAT_INTERVAL + SHORT_POLL_INTERVAL, &self.heartbeat());
+            let is_announced = self.announce().await.is_ok();
+            next = began + if is_announced && !is_late { HEARTBEAT_INTERVAL } else { SHORT_POLL_INTERVAL };
         }
     }
 
-    async fn keep_reporting_overdue(&self) {
-        let mut stored = Vec::new();
-        for round in (0..NEAREST_HEARTBEAT_READS_MAX).cycle() {
-            // A server that was taken out of the cluster gets no further heartbeats. Only a read of the others reveals that.
-            let known = if round == 0 { &[][..] } else { &stored };
-            let all = Heartbeat::read_again(&self.client, known).await.ok();
-            stored = all.clone().unwrap_or(stored);
-            self.learn_heartbeats(all);
-            self.report_overdue();
-            tokio::time::sleep(HEARTBEAT_INTERVAL / 2).await;
+    async fn keep_polling(&self) {
+        let mut earlier_samples = 0;
+        loop {
+            let began = Instant::now();
+            self.note_refresh(self.poll().await, began);
+            let samples = self.stored_samples();
+            let has_many_samples = samples - earlier_samples > SAMPLES_PER_POLL_MAX;
+            earlier_samples = samples;
+            let is_any_late = self.known.lock().iter().any(|other| self.is_overdue_after(POLL_INTERVAL, other));
+            let is_urgent = has_many_samples || is_any_late || *self.polls.is_failing.borrow();
+            sleep_until(began + if is_urgent { SHORT_POLL_INTERVAL } else { POLL_INTERVAL }).await;
         }
+    }
+
+    async fn poll(&self) -> Result<(), ClickHouseError> {
+        let Ok(mut tables) = self.store.read_small_tables().await else { return self.poll_separately().await };
+        self.documents.learn(tables.versions.take());
+        self.polls.descriptions_checksum.store(tables.descriptions_checksum, Relaxed);
+        self.learn_heartbeats(Some(std::mem::take(&mut tables.heartbeats)));
+        self.report_overdue();
+        self.store.refresh_from(tables, &|name| self.tenant_id(name)).await
+    }
+
+    /// One unreadable table must not keep the others from being read. Documents then read their versions themselves.
+    async fn poll_separately(&self) -> Result<(), ClickHouseError> {
+        self.documents.learn(None);
+        // In an outage, the next reads take their whole timeout too.
+        self.report_overdue();
+        let (heartbeats, refreshed) = tokio::join!(Heartbeat::read_all(&self.client), self.refresh());
+        self.learn_heartbeats(heartbeats.ok());
+        self.report_overdue();
+        refreshed
+    }
+
+    fn stored_samples(&self) -> u64 {
+        let writers = self.writers.iter().filter(|writer| writer.signal == Telemetry::Metrics);
+        writers.map(|writer| writer.records.load(Relaxed)).sum()
+    }
+
+    /// Whether a collector will be overdue after some time, unless it has a newer heartbeat by then.
+    fn is_overdue_after(&self, time: Duration, collector: &Heartbeat) -> bool {
+        collector.complete_until < self.ingest.now().saturating_add(time).saturating_sub(OVERDUE)
     }
 
     /// After a failed read, the earlier heartbeats stay and become overdue.
@@ -165,6 +273,7 @@ impl Presence {
 
     fn report_overdue(&self) {
         let mut known = self.known.lock();
+        self.polls.judged_at.store(self.ingest.now().0, Relaxed);
         // This collector's entry comes from its writers. The stored one is older, and cannot be updated in an outage.
         known.retain(|other| other.collector != self.collector);
         known.push(self.heartbeat());

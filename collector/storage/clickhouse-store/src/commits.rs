@@ -74,6 +74,11 @@ impl Copies {
 }
 
 impl Subject {
+    fn from_name(name: &str) -> Option<Subject> {
+        let mut all = Telemetry::ALL.into_iter().flat_map(|signal| [Subject::Stored(signal), Subject::Deleted(signal)]);
+        all.find(|subject| subject.name() == name)
+    }
+
     fn name(self) -> String {
         match self {
             Subject::Stored(signal) => signal.name().to_owned(),
@@ -153,40 +158,21 @@ impl Heartbeat {
 
     /// The latest one of each collector, from all shards that are reachable.
     pub async fn read_all(client: &Client) -> Result<Vec<Heartbeat>, ClickHouseError> {
-        Heartbeat::read(client, Copies::Of(Shards::Reachable)).await
+        client.look_up(&Statement::plain(Heartbeat::latest_sql(client)), Shards::Reachable, Heartbeat::read).await
     }
 
-    /// Like [`Heartbeat::read_all`], but asks one server if that has all `known` collectors, and none of them further behind.
-    pub async fn read_again(client: &Client, known: &[Heartbeat]) -> Result<Vec<Heartbeat>, ClickHouseError> {
-        if client.cluster().is_some()
-            && !known.is_empty()
-            && let Ok(nearest) = Heartbeat::read(client, Copies::Nearest).await
-            && known.iter().all(|old| nearest.iter().any(|new| new.follows(old)))
-        {
-            return Ok(nearest);
-        }
-        Heartbeat::read_all(client).await
-    }
-
-    fn follows(&self, other: &Heartbeat) -> bool {
-        self.collector == other.collector && self.complete_until >= other.complete_until
-    }
-
-    async fn read(client: &Client, copies: Copies) -> Result<Vec<Heartbeat>, ClickHouseError> {
+    pub(crate) fn latest_sql(client: &Client) -> String {
         // Older heartbeats remain until ClickHouse merges them away, so the statement picks the latest itself.
-        let table = copies.table(client, "collectors");
-        let sql = format!(
-            "SELECT collector, argMax(name, seen), argMax(complete_until, seen) FROM {table} GROUP BY collector"
-        );
-        client
-            .look_up(&Statement::plain(sql), copies.shards(), |row: &mut RowReader<'_>| {
-                Some(Heartbeat {
-                    collector: CollectorId(row.u32()?),
-                    name: row.text()?.to_owned(),
-                    complete_until: Timestamp(row.i64()?),
-                })
-            })
-            .await
+        let table = client.table("collectors");
+        format!("SELECT collector, argMax(name, seen), argMax(complete_until, seen) FROM {table} GROUP BY collector")
+    }
+
+    pub(crate) fn read(row: &mut RowReader<'_>) -> Option<Heartbeat> {
+        Some(Heartbeat {
+            collector: CollectorId(row.u32()?),
+            name: row.text()?.to_owned(),
+            complete_until: Timestamp(row.i64()?),
+        })
     }
 }
 
@@ -195,28 +181,28 @@ pub(crate) type TenantRun = (TenantName, Subject, CommittedRun);
 
 /// The runs of all tenants.
 pub(crate) async fn read_runs(client: &Client, copies: Copies) -> Result<Vec<TenantRun>, ClickHouseError> {
+    client.look_up(&Statement::plain(runs_sql(client, copies)), copies.shards(), read_run).await
+}
+
+pub(crate) fn runs_sql(client: &Client, copies: Copies) -> String {
     // A run has a row for each commit and shard until ClickHouse merges them. Only minima and maxima are taken, so a
     // commit that was published twice, or has reached only some shards, gives the same result.
-    let sql = format!(
+    format!(
         "SELECT tenant, signal, collector, run, max(next_sequence), min(first_time), max(last_time), max(longest), \
          toUInt32(max(expires)) FROM {} GROUP BY tenant, signal, collector, run",
         copies.table(client, "commits")
-    );
-    let subjects = Vec::from_iter(
-        Telemetry::ALL.into_iter().flat_map(|signal| [Subject::Stored(signal), Subject::Deleted(signal)]),
-    );
-    client
-        .look_up(&Statement::plain(sql), copies.shards(), |row: &mut RowReader<'_>| {
-            let tenant = tenant_named(row.text()?)?;
-            let subject = row.text()?;
-            let collector = CollectorId(row.u32()?);
-            let run = row.u64()?;
-            let next_sequence = row.u64()?;
-            let times = TimeRange { start: Timestamp(row.i64()?), end: Timestamp(row.i64()?.saturating_add(1)) };
-            let run = CommittedRun { collector, run, next_sequence, times, longest: row.i64()?, expires: row.u32()? };
-            Some((tenant, *subjects.iter().find(|known| known.name() == subject)?, run))
-        })
-        .await
+    )
+}
+
+pub(crate) fn read_run(row: &mut RowReader<'_>) -> Option<TenantRun> {
+    let tenant = tenant_named(row.text()?)?;
+    let subject = Subject::from_name(row.text()?)?;
+    let collector = CollectorId(row.u32()?);
+    let run = row.u64()?;
+    let next_sequence = row.u64()?;
+    let times = TimeRange { start: Timestamp(row.i64()?), end: Timestamp(row.i64()?.saturating_add(1)) };
+    let run = CommittedRun { collector, run, next_sequence, times, longest: row.i64()?, expires: row.u32()? };
+    Some((tenant, subject, run))
 }
 
 /// The position in a collector's write-ahead log up to which the records of a signal are visible; 0 without any.

@@ -17,10 +17,10 @@ pub(crate) const LOOKUP_BYTES_MAX: u64 = 64 * MIB;
 pub(crate) const ERROR_BYTES_MAX: usize = 600;
 /// How often a query that waits for ClickHouse checks its deadline and its caller.
 pub(crate) const WATCH_INTERVAL: Duration = Duration::from_millis(20);
-/// Results are marked as incomplete when the commits were last read longer ago. The commits are read twice a second. A
-/// lower value would mark results after a single slow read, and a higher one would hide an outage for longer.
+/// Results are marked as incomplete when the commits were last read longer ago. The commits are read every three seconds, and
+/// before a query. A lower value would mark results after a single slow read, and a higher one would hide an outage for longer.
 pub(crate) const COMMITS_AGE_MAX: Duration = Duration::from_secs(5);
-/// In a cluster, the commits are read from all shards this often, and otherwise from one server. It equals `COMMITS_AGE_MAX`, so a server
+/// In a cluster, the commits are read from all shards at least this often, and otherwise from one server. It equals `COMMITS_AGE_MAX`, so a server
 /// that has stopped getting commits hides them no longer than an outage would.
 pub(crate) const ALL_COPIES_INTERVAL: Duration = COMMITS_AGE_MAX;
 /// Failed reads are logged at most this often.
@@ -121,6 +121,8 @@ pub(crate) const SERIES_TIMEOUT: Duration = Duration::from_secs(600);
 /// The versions of all shared documents are read at most this often. This is also the longest time for which a refresh
 /// can miss another collector's change.
 pub(crate) const VERSIONS_AGE_MAX: Duration = Duration::from_millis(700);
+/// The versions from a read of all small tables count for this long. After that, the documents are read by themselves.
+pub(crate) const POLLED_VERSIONS_AGE_MAX: Duration = COMMITS_AGE_MAX;
 /// A document keeps this many versions. A writer must find its own version when it reads it back, even if others have
 /// followed. The sorting key of the table `documents` has the same number.
 pub(crate) const VERSIONS_KEPT: u64 = 32;

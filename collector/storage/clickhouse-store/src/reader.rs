@@ -28,6 +28,7 @@ use crate::insert::unix_seconds;
 use crate::limits::{ALL_COPIES_INTERVAL, COMMITS_AGE_MAX, LOG_INTERVAL, PORTION_BYTES, WATCH_INTERVAL};
 use crate::row_binary::RowReader;
 use crate::schema::check_tables;
+use crate::small_tables::SmallTables;
 use crate::statement::{Parameters, Statement};
 use basics::{Clock, TenantId, TenantName, Timestamp, error_chain};
 use model::{Telemetry, TimeRange};
@@ -53,6 +54,9 @@ struct SharedState {
     /// When a failed read was last logged.
     logged: Mutex<Option<Duration>>,
 }
+
+/// Gives the number that this process has for a tenant.
+type TenantLookup<'a> = &'a (dyn Fn(&TenantName) -> Option<TenantId> + Sync);
 
 /// The runs of a tenant, after its name.
 type NamedRuns = (TenantName, Arc<[CommittedRun]>);
@@ -89,39 +93,61 @@ impl ClickHouseStore {
     }
 
     /// Reads the commits, which later snapshots then show. `id_of` gives the number that this process has for a tenant; if it has
-    /// none, the results of that tenant are empty. Call it, or [`ClickHouseStore::poll`], at least once a second.
-    pub async fn refresh(
-        &self,
-        id_of: &(dyn Fn(&TenantName) -> Option<TenantId> + Sync),
-    ) -> Result<(), ClickHouseError> {
-        self.refresh_from(Copies::Of(Shards::Reachable), id_of).await
+    /// none, the results of that tenant are empty. Call it, or one of the next two methods, every few seconds.
+    pub async fn refresh(&self, id_of: TenantLookup<'_>) -> Result<(), ClickHouseError> {
+        let read_at = self.begin_read().await?;
+        let runs = read_runs(&self.0.client, Copies::Of(Shards::Reachable)).await?;
+        self.refresh_from_reachable(runs, read_at, id_of).await
     }
 
     /// Like [`ClickHouseStore::refresh`], but mostly asks only one server of a cluster. If that has just left the cluster, the commits
-    /// of up to five seconds are missing.
-    pub async fn poll(&self, id_of: &(dyn Fn(&TenantName) -> Option<TenantId> + Sync)) -> Result<(), ClickHouseError> {
-        self.refresh_from(Copies::Nearest, id_of).await
+    /// since the last read of all shards are missing.
+    pub async fn refresh_cheaply(&self, id_of: TenantLookup<'_>) -> Result<(), ClickHouseError> {
+        let read_at = self.begin_read().await?;
+        let Some(runs) = self.read_nearest_runs().await else { return self.refresh(id_of).await };
+        self.replace_runs(runs, Copies::Nearest, read_at, id_of);
+        Ok(())
     }
 
-    async fn refresh_from(
-        &self,
-        copies: Copies,
-        id_of: &(dyn Fn(&TenantName) -> Option<TenantId> + Sync),
-    ) -> Result<(), ClickHouseError> {
-        // The time is taken before the read, because the response may lack any commit that is published while it runs.
-        let read_at = Some(self.0.clock.monotonic());
-        let client = &self.0.client;
+    /// Like [`ClickHouseStore::refresh`], with the commits that [`ClickHouseStore::read_small_tables`] has read.
+    pub async fn refresh_from(&self, tables: SmallTables, id_of: TenantLookup<'_>) -> Result<(), ClickHouseError> {
+        self.refresh_from_reachable(tables.runs, tables.read_at, id_of).await
+    }
+
+    /// Reads the commits and all else that collectors tell each other, in one statement.
+    pub async fn read_small_tables(&self) -> Result<SmallTables, ClickHouseError> {
+        let read_at = self.begin_read().await?;
+        SmallTables::read(&self.0.client, read_at).await
+    }
+
+    /// Returns the time of a read that follows. Its response may lack any commit that is published while it runs.
+    async fn begin_read(&self) -> Result<Duration, ClickHouseError> {
         // After a start without ClickHouse, the cluster is not known yet. Snapshots need it to name the local tables.
-        if client.cluster.get().is_none() {
-            check_tables(client).await?;
+        if self.0.client.cluster.get().is_none() {
+            check_tables(&self.0.client).await?;
         }
+        Ok(self.0.clock.monotonic())
+    }
+
+    /// Every shard has a copy of the commits, so queries can continue while a shard is down.
+    async fn refresh_from_reachable(
+        &self,
+        mut runs: Vec<TenantRun>,
+        read_at: Duration,
+        id_of: TenantLookup<'_>,
+    ) -> Result<(), ClickHouseError> {
+        // Two results cannot be trusted. Without any reachable shard, ClickHouse returns no rows and no error. And a
+        // shard that was added later lacks the earlier commits, which shows as a known run that is missing before its
+        // expiry. A read of all shards then gives either the whole list or an error.
+        if runs.is_empty() || self.knows_other_runs(&runs.iter().map(|(_, _, run)| run.run).collect()) {
+            runs = read_runs(&self.0.client, Copies::Of(Shards::All)).await?;
+        }
+        self.replace_runs(runs, Copies::Of(Shards::Reachable), read_at, id_of);
+        Ok(())
+    }
+
+    fn replace_runs(&self, runs: Vec<TenantRun>, copies: Copies, read_at: Duration, id_of: TenantLookup<'_>) {
         let mut all: HashMap<(TenantName, Subject), Vec<CommittedRun>> = HashMap::new();
-        let all_read_at = self.0.committed.read().all_read_at;
-        let nearest = if copies == Copies::Nearest { self.read_nearest_runs().await } else { None };
-        let (runs, all_read_at) = match nearest {
-            Some(runs) => (runs, all_read_at),
-            None => (self.read_all_runs().await?, read_at),
-        };
         for (tenant, subject, run) in runs {
             all.entry((tenant, subject)).or_default().push(run);
         }
@@ -130,13 +156,15 @@ impl ClickHouseStore {
             let Some(id) = id_of(&name) else { continue };
             by_id.insert((id, subject), (name, runs.into()));
         }
-        let new = CommittedRuns { runs: by_id, read_at, all_read_at };
         let mut committed = self.0.committed.write();
         // Refreshes can overlap. A slow one must not replace a newer result, which would hide visible rows again.
-        if committed.read_at <= read_at {
-            *committed = new;
+        if committed.read_at <= Some(read_at) {
+            committed.runs = by_id;
+            committed.read_at = Some(read_at);
+            if copies != Copies::Nearest {
+                committed.all_read_at = Some(read_at);
+            }
         }
-        Ok(())
     }
 
     /// The runs that one server of a cluster has; `None` if all shards have to be asked.
@@ -149,18 +177,6 @@ impl ClickHouseStore {
         }
         let runs = read_runs(&self.0.client, Copies::Nearest).await.ok()?;
         if runs.is_empty() || self.knows_later_commits(&runs) { None } else { Some(runs) }
-    }
-
-    async fn read_all_runs(&self) -> Result<Vec<TenantRun>, ClickHouseError> {
-        // Every shard has a copy of the commits, so queries can continue while a shard is down.
-        let runs = read_runs(&self.0.client, Copies::Of(Shards::Reachable)).await?;
-        // Two results cannot be trusted. Without any reachable shard, ClickHouse returns no rows and no error. And a
-        // shard that was added later lacks the earlier commits, which shows as a known run that is missing before its
-        // expiry. A read of all shards then gives either the whole list or an error.
-        if runs.is_empty() || self.knows_other_runs(&runs.iter().map(|(_, _, run)| run.run).collect()) {
-            return read_runs(&self.0.client, Copies::Of(Shards::All)).await;
-        }
-        Ok(runs)
     }
 
     /// Whether some runs lack anything that the last read had, and that has not expired.
@@ -181,6 +197,11 @@ impl ClickHouseStore {
     /// Whether new snapshots show all that was committed before this monotonic time.
     pub fn shows_commits_until(&self, time: Duration) -> bool {
         self.0.committed.read().read_at >= Some(time)
+    }
+
+    /// Whether new snapshots show all that was committed up to this long ago.
+    pub fn is_fresh(&self, age_max: Duration) -> bool {
+        self.shows_commits_until(self.0.clock.monotonic().saturating_sub(age_max))
     }
 
     fn knows_other_runs(&self, ids: &HashSet<u64>) -> bool {

@@ -1,4 +1,4 @@
-//! The other collectors that store in the same ClickHouse, as deletes and alerts need them. The crate `collector` implements [`OtherCollectors`].
+//! The other collectors that store in the same ClickHouse, as queries, deletes and alerts need them. The crate `collector` implements [`OtherCollectors`].
 
 use model::CollectorId;
 use service::BoxFuture;
@@ -7,6 +7,9 @@ use service::BoxFuture;
 pub trait OtherCollectors: Send + Sync {
     /// What people call a collector, if it is known.
     fn name_for(&self, collector: CollectorId) -> Option<String>;
+
+    /// Waits a moment, if that is needed for new snapshots to have what any collector stored half a second ago.
+    fn refresh(&self) -> BoxFuture<'_, ()>;
 
     /// Waits until new snapshots have all that any collector has acknowledged, or until they report that collector as missing.
     fn catch_up(&self) -> BoxFuture<'_, ()>;

@@ -142,6 +142,7 @@ impl QueryState {
         let state = self.limited_to(access.environment());
         let tenant = access.tenant().clone();
         let received = state.clock.monotonic();
+        self.prepare_query().await;
         self.pool
             .run_shared(access.tenant(), key, move |guard: &QueryGuard| {
                 let text_memory = state.pool.text_memory(&tenant);

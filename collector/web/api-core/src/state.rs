@@ -144,6 +144,13 @@ impl QueryState {
         Ok(())
     }
 
+    /// Lets new snapshots have what other collectors have just stored. Without this call, they may lack the last few seconds.
+    pub async fn prepare_query(&self) {
+        if let Some(other_collectors) = &self.other_collectors {
+            other_collectors.refresh().await;
+        }
+    }
+
     /// Waits until a delete would find all that any collector has acknowledged.
     pub async fn prepare_delete(&self) {
         if let Some(other_collectors) = &self.other_collectors {

@@ -199,6 +199,7 @@ impl Follower {
     }
 
     async fn poll(&self) -> TailPoll {
+        self.state.prepare_query().await;
         let tenant = self.state.ingest.tenants().find(&self.slot.tenant);
         let store = self.state.store.clone();
         let has_begun = self.has_begun;

@@ -102,6 +102,7 @@ pub(crate) async fn find(
         }
         Some(_) | None => Vec::new(),
     };
+    state.prepare_query().await;
     let mut job_spec = state.pool.job_spec(access.tenant());
     let slot = tokio::time::timeout(job_spec.within, entry.index.clone().lock_owned()).await;
     let mut slot = slot.map_err(|_| ApiError::new(ErrorClass::Overloaded, "the name index is busy; try again"))?;

@@ -29,6 +29,8 @@ pub struct LeadershipResources {
     pub missing: Arc<MissingData>,
     /// Times the wait for that data.
     pub clock: Arc<dyn Clock>,
+    /// Blocks until new snapshots have what the collectors have just stored, or for a second.
+    pub refresh: Box<dyn Fn() + Send + Sync>,
     /// A collector with receivers outranks one without.
     pub rank: u8,
 }
@@ -122,6 +124,7 @@ impl Leadership {
     pub(super) fn prepare(&mut self, rules: &mut RuleSet, index: usize) {
         self.touch(rules);
         let Some(leased) = &mut self.0 else { return };
+        (leased.resources.refresh)();
         leased.note_missing();
         leased.missing.prepare(&mut rules.groups()[index], leased.now_ms());
     }

@@ -1,7 +1,8 @@
 //! Gives a job to one collector at a time, and carries the state of that job to the next.
 //!
-//! The holder writes a new version every few seconds, with its state. Another collector takes over when it has seen no
-//! new version for [`EXPIRY`] of its own monotonic clock, so no clocks are compared.
+//! The holder writes a new version when its state has changed, or when its collector's heartbeats have stopped. Another collector
+//! takes over when it has seen neither a new version nor a new heartbeat for [`EXPIRY`] of its own monotonic clock, so no clocks
+//! are compared.
 //!
 //! Always true:
 //! - state is published only by the holder, since the lease and the state are one object;
@@ -10,7 +11,7 @@
 //!
 //! Start at [`Lease`], which the thread that does the job owns. [`LeaseRenewer`] talks to the database.
 
-use basics::{ByteReader, Clock};
+use basics::{ByteReader, Clock, Timestamp};
 use bytes::Bytes;
 use model::CollectorId;
 use service::BoxError;
@@ -20,23 +21,34 @@ use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-/// How often the document is read.
+/// How often the document is checked for a new version.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// How often the holder writes it.
-const RENEW_INTERVAL: Duration = Duration::from_secs(4);
-/// A lease without a new version for this long is free.
+/// A new version or heartbeat may take this long to show.
+const READ_DELAY_MAX: Duration = Duration::from_secs(3);
+/// How often the holder writes the document while its state changes, or while it has no new heartbeat.
+const RENEW_INTERVAL: Duration = Duration::from_secs(5);
+/// Heartbeats extend a version for this long. They may be those of a later process that knows nothing of the lease.
+const EXTENSION_MAX: Duration = Duration::from_secs(60);
+/// A holder that has lost its lease does not rely on heartbeats for this long. Collectors of earlier builds ignore them, and would take
+/// the lease again and again from a holder of a higher rank.
+const DISPLACED_FOR: Duration = Duration::from_secs(3_600);
+/// A lease without a new version or heartbeat for this long is free.
 const EXPIRY: Duration = Duration::from_secs(15);
 /// The longest wait for a confirmation, and for the release at a stop.
 const WAIT_MAX: Duration = Duration::from_secs(2);
 
-const _: () = assert!(3 * (RENEW_INTERVAL.as_secs() + POLL_INTERVAL.as_secs()) <= EXPIRY.as_secs());
+const _: () =
+    assert!(2 * (RENEW_INTERVAL.as_secs() + POLL_INTERVAL.as_secs()) + READ_DELAY_MAX.as_secs() <= EXPIRY.as_secs());
 
 /// A document that all collectors share. Of two that write the same version, one fails. Errors are only logged.
 pub trait LeaseDocument: Send {
     /// The number of the newest version that is known, which is 0 for none, and its content.
     fn newest(&self) -> (u64, Option<&Bytes>);
 
-    /// Reads the newest version.
+    /// A value that changes with each heartbeat of a collector that the others can read. It does not wait for the database.
+    fn last_heartbeat(&self, collector: CollectorId) -> Option<Timestamp>;
+
+    /// Reads the newest version. It may miss those of the last three seconds, except after a lost write.
     fn refresh(&mut self) -> impl Future<Output = Result<(), BoxError>> + Send;
 
     /// Writes the successor of the known version. False when another collector was first.
@@ -84,14 +96,26 @@ pub struct LeaseRenewer<D> {
     collector: CollectorId,
     wish: watch::Receiver<Wish>,
     status: watch::Sender<Status>,
-    /// The version that was seen last, and since when the database has shown it without a failure.
-    seen: Option<(u64, Duration)>,
+    seen: Option<SeenVersion>,
     /// That version is from an earlier run of this collector, whose own files have the state.
     is_inherited: bool,
     /// The state that the next renewal carries.
     state: Bytes,
     edition: u64,
     failing_since: Option<Duration>,
+    /// When another collector last took the lease from this one.
+    displaced_at: Option<Duration>,
+}
+
+/// The version that was seen last. Its times are monotonic, and start again after a failure of the database.
+#[derive(Clone, Copy)]
+struct SeenVersion {
+    number: u64,
+    since: Duration,
+    /// The last heartbeat of its writer.
+    heartbeat: Option<Timestamp>,
+    /// When the version or that heartbeat was new.
+    alive_at: Duration,
 }
 
 #[derive(Clone, Default)]
@@ -142,6 +166,7 @@ impl Lease {
             state: Bytes::new(),
             edition: 0,
             failing_since: None,
+            displaced_at: None,
         };
         (lease, renewer)
     }
@@ -168,7 +193,7 @@ impl Lease {
         });
     }
 
-    /// Publishes the state with the next renewal.
+    /// Publishes the state within a few seconds.
     pub fn publish(&self, state: Bytes) {
         self.wish.send_if_modified(|wish| {
             wish.state = state;
@@ -225,7 +250,7 @@ impl<D: LeaseDocument> LeaseRenewer<D> {
             tracing::warn!(error = basics::error_chain(&*error), "cannot read or renew a lease; retrying");
         }
         // The holder may be unable to renew, and gets its full time when the database is back.
-        self.seen = self.seen.map(|(number, _)| (number, now));
+        self.seen = self.seen.map(|seen| SeenVersion { since: now, alive_at: now, ..seen });
         let is_expired = now >= *self.failing_since.get_or_insert(begun) + EXPIRY;
         let role = self.status.borrow().role;
         if role == Role::Holder || (is_expired && matches!(wish.need, Need::Rank(_))) {
@@ -238,14 +263,14 @@ impl<D: LeaseDocument> LeaseRenewer<D> {
         for _ in 0..2 {
             self.document.refresh().await?;
             let record = self.document.newest().1.and_then(Record::decode);
-            let age = self.observe(record.as_ref());
+            let seen = self.observe(record.as_ref());
             let is_following = self.status.borrow().role == Role::Follower;
             let is_new_edition = self.edition != wish.edition;
             self.edition = wish.edition;
             if is_new_edition && !is_following {
                 self.state = wish.state.clone();
             }
-            let Some(rank) = self.decide(wish, record.as_ref(), age) else { return Ok(()) };
+            let Some(rank) = self.decide(wish, record.as_ref(), seen) else { return Ok(()) };
             let state = if self.is_inherited && rank.is_none() { Bytes::new() } else { self.state.clone() };
             let record = Record { run: self.run, collector: self.collector, rank, state };
             if self.document.try_write(record.encode()).await? {
@@ -258,20 +283,31 @@ impl<D: LeaseDocument> LeaseRenewer<D> {
         Ok(())
     }
 
-    /// Notes a new version, and returns for how long the newest one has been seen.
-    fn observe(&mut self, record: Option<&Record>) -> Duration {
+    /// Notes a new version, or a new heartbeat of its writer.
+    fn observe(&mut self, record: Option<&Record>) -> SeenVersion {
         let number = self.document.newest().0;
         let now = self.clock.monotonic();
-        if let Some((_, since)) = self.seen.filter(|(seen, _)| *seen == number) {
-            return now.saturating_sub(since);
+        let heartbeat = record.and_then(|record| self.document.last_heartbeat(record.collector));
+        if let Some(seen) = &mut self.seen
+            && seen.number == number
+        {
+            if heartbeat != seen.heartbeat && now <= seen.since + EXTENSION_MAX {
+                seen.heartbeat = heartbeat;
+                seen.alive_at = now;
+            }
+            return *seen;
         }
-        let is_first = self.seen.replace((number, now)).is_none();
+        let seen = SeenVersion { number, since: now, heartbeat, alive_at: now };
+        let is_first = self.seen.replace(seen).is_none();
         let foreign = record.filter(|record| record.run != self.run);
         self.is_inherited = is_first && foreign.is_some_and(|record| record.collector == self.collector);
         let holder =
             foreign.filter(|record| record.rank.is_some() && !self.is_inherited).map(|record| record.collector);
         self.status.send_modify(|status| status.other_holder = holder);
         if let Some(Record { state, .. }) = foreign {
+            if self.status.borrow().role == Role::Holder {
+                self.displaced_at = Some(now);
+            }
             self.state = state.clone();
             if !self.is_inherited {
                 let of_another = Some(Arc::new(state.clone()));
@@ -281,23 +317,28 @@ impl<D: LeaseDocument> LeaseRenewer<D> {
                 });
             }
         }
-        Duration::ZERO
+        seen
     }
 
     /// The rank to write, which is `None` for a release; or `None` when nothing is to be written.
-    fn decide(&self, wish: &Wish, record: Option<&Record>, age: Duration) -> Option<Option<u8>> {
+    fn decide(&self, wish: &Wish, record: Option<&Record>, seen: SeenVersion) -> Option<Option<u8>> {
+        let now = self.clock.monotonic();
+        let silence = now.saturating_sub(seen.alive_at);
         let Status { role, published, .. } = *self.status.borrow();
         let held = record.and_then(|record| record.rank);
         let is_mine = held.is_some() && record.is_some_and(|record| record.run == self.run);
-        let is_due = role != Role::Holder || age >= RENEW_INTERVAL || wish.urgent > published;
-        let is_free = self.is_inherited || age >= EXPIRY;
+        let was_displaced = self.displaced_at.is_some_and(|time| now < time + DISPLACED_FOR);
+        let needs_versions = wish.edition > published || was_displaced;
+        let is_version_due = wish.urgent > published || (needs_versions && now >= seen.since + RENEW_INTERVAL);
+        let is_due = role != Role::Holder || silence >= RENEW_INTERVAL || is_version_due;
+        let is_free = self.is_inherited || silence >= EXPIRY;
         match wish.need {
             Need::None => {
                 let is_shown = self.is_inherited && record.is_some_and(|record| !record.state.is_empty());
                 (is_mine || is_shown).then_some(None)
             }
             Need::NotYet => (is_mine && is_due).then_some(held),
-            Need::Rank(rank) if is_mine => is_due.then_some(Some(rank)),
+            Need::Rank(rank) if is_mine => (is_due || held != Some(rank)).then_some(Some(rank)),
             Need::Rank(rank) => (is_free || held < Some(rank)).then_some(Some(rank)),
         }
     }

@@ -99,7 +99,9 @@ async fn by_post(
         return Err(nothing_deleted(CutShort::Replaying));
     }
     let started = state.clock.monotonic();
-    if !params.dry_run {
+    if params.dry_run {
+        state.prepare_query().await;
+    } else {
         state.prepare_delete().await;
     }
     let store = state.store.clone();

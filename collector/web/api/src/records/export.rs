@@ -147,6 +147,7 @@ async fn by_get(
         Some(_) => return Err(ApiError::parameter("format", "allowed formats: ndjson, csv")),
     };
     let slot = admit(&state, access.tenant())?;
+    state.prepare_query().await;
     let query_state = state.clone();
     let ((request, limit), regex_bytes) = state
         .pool

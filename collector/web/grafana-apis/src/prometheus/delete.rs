@@ -211,7 +211,9 @@ async fn clean_tombstones(State(state): State<GrafanaState>, access: Access) -> 
 
 async fn run(state: &GrafanaState, access: &Access, deletion: Deletion) -> Result<MatchedSeries, ApiError> {
     wait_until_stored(&state.backup, &state.backup.target()).await?;
-    if !deletion.dry_run {
+    if deletion.dry_run {
+        state.query.prepare_query().await;
+    } else {
         state.query.prepare_delete().await;
         if let Some(why) = state.query.lacks(TimeRange::ALL).text() {
             return Err(ApiError::new(

@@ -1,6 +1,6 @@
 use super::*;
-use basics::Timestamp;
 use parking_lot::Mutex;
+use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::runtime::Runtime;
 
@@ -28,12 +28,17 @@ impl Seconds {
 struct SharedMemoryDocument {
     stored: Arc<Mutex<(u64, Option<Bytes>)>>,
     is_unreachable: Arc<Mutex<bool>>,
+    heartbeats: Arc<Mutex<HashMap<CollectorId, Timestamp>>>,
     known: (u64, Option<Bytes>),
 }
 
 impl LeaseDocument for SharedMemoryDocument {
     fn newest(&self) -> (u64, Option<&Bytes>) {
         (self.known.0, self.known.1.as_ref())
+    }
+
+    fn last_heartbeat(&self, collector: CollectorId) -> Option<Timestamp> {
+        self.heartbeats.lock().get(&collector).copied()
     }
 
     async fn refresh(&mut self) -> Result<(), BoxError> {
@@ -89,6 +94,63 @@ fn a_lease_stays_while_it_is_renewed_and_passes_on_with_its_state_when_it_is_not
     a.0.publish("stale".into());
     assert_eq!(a.step(), (Role::Follower, Some("of a".into())));
     assert!(!a.0.confirm());
+}
+
+/// Lets four seconds pass, with a heartbeat of the first collector.
+fn beat(store: &SharedMemoryDocument, clock: &Seconds) {
+    clock.pass(Duration::from_secs(4));
+    store.heartbeats.lock().entry(CollectorId(1)).or_default().0 += 1;
+}
+
+#[test]
+fn heartbeats_keep_a_lease_with_one_write_a_minute_and_a_new_state_is_still_published() {
+    let store = SharedMemoryDocument::default();
+    let clock = Arc::<Seconds>::default();
+    let [mut a, mut b] = [1, 2].map(|id| Contender::new(&store, id, 0, &clock));
+    a.step();
+    for _ in 0..150 {
+        beat(&store, &clock);
+        assert_eq!([a.step().0, b.step().0], [Role::Holder, Role::Follower]);
+    }
+    assert!(store.stored.lock().0 <= 11, "{} versions in ten minutes", store.stored.lock().0);
+    a.0.publish("of a".into());
+    let mut followed = Vec::new();
+    for _ in 0..2 {
+        beat(&store, &clock);
+        a.step();
+        followed.extend(b.step().1);
+    }
+    assert_eq!(followed, ["of a"]);
+    clock.pass(EXPIRY);
+    assert_eq!(b.step().0, Role::Holder);
+}
+
+#[test]
+fn the_heartbeats_of_a_later_process_do_not_keep_an_abandoned_lease() {
+    let store = SharedMemoryDocument::default();
+    let clock = Arc::<Seconds>::default();
+    let [mut crashed, mut b] = [1, 2].map(|id| Contender::new(&store, id, 0, &clock));
+    crashed.step();
+    while b.step().0 == Role::Follower {
+        assert!(clock.monotonic() <= EXTENSION_MAX + EXPIRY);
+        beat(&store, &clock);
+    }
+}
+
+#[test]
+fn a_collector_that_ignores_heartbeats_takes_the_lease_from_a_higher_rank_only_once() {
+    let store = SharedMemoryDocument::default();
+    let clock = Arc::<Seconds>::default();
+    let without_heartbeats = SharedMemoryDocument { heartbeats: Arc::default(), ..store.clone() };
+    let mut holder = Contender::new(&store, 1, 1, &clock);
+    let mut earlier = Contender::new(&without_heartbeats, 2, 0, &clock);
+    let mut takeovers = 0;
+    for _ in 0..50 {
+        holder.step();
+        takeovers += usize::from(earlier.step().0 == Role::Holder);
+        beat(&store, &clock);
+    }
+    assert_eq!(takeovers, 1);
 }
 
 #[test]
