@@ -433,12 +433,12 @@ fn the_graph_pairs_spans_whose_ids_count_up() {
     let began = now_ns() - 60_000_000_000;
     let mut services = Vec::new();
     for trace in 1..=900_u64 {
-        let client = format!("{:016x}", 2 * trace - 1);
-        let server = format!("{:016x}", 2 * trace);
+        let client = format!("{:016x}", 3 * trace);
+        let server = format!("{:016x}", 3 * trace + 1);
         for (side, kind, id, parent) in [("caller", 3, &*client, ""), ("callee", 2, &*server, &*client)] {
             let span = json!({ "traceId": format!("{trace:032x}"), "spanId": id, "parentSpanId": parent, "name": "pay", "kind": kind,
                 "startTimeUnixNano": began.to_string(), "endTimeUnixNano": (began + 1000).to_string() });
-            let resource = resource(&format!("{side}-{}", trace % 3));
+            let resource = resource(&format!("{side}-{}", trace % 4));
             services.push(json!({ "resource": resource, "scopeSpans": [{ "spans": [span] }] }));
         }
     }
@@ -451,6 +451,20 @@ fn the_graph_pairs_spans_whose_ids_count_up() {
         calls.sort();
         (!calls.is_empty()).then_some(calls)
     });
-    let want = [0, 1, 2].map(|pair| json!([format!("caller-{pair}"), format!("callee-{pair}"), 300]).to_string());
+    let want = [0, 1, 2, 3].map(|pair| json!([format!("caller-{pair}"), format!("callee-{pair}"), 225]).to_string());
     assert_eq!(calls, want);
+}
+
+#[test]
+fn a_new_metric_is_found_after_many_queries_for_it_have_found_nothing() {
+    let fleet = Fleet::for_one_server();
+    let [a, b] = ["a", "b"].map(|name| fleet.start(name));
+    send_json(&a, "/v1/metrics", &gauge("first", "shop", 1));
+    eventually(&b, "found the first metric", || value(&b, None, "sum(first)") == "1");
+    let any = "sum(m1 or m2 or m3 or m4 or m5 or m6 or late or vector(0))";
+    for _ in 0..2 {
+        assert_eq!(value(&b, None, any), "0");
+    }
+    send_json(&a, "/v1/metrics", &gauge("late", "shop", 7));
+    eventually(&b, "found the new metric", || value(&b, None, "sum(late)") == "7");
 }

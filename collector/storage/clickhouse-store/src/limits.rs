@@ -113,6 +113,10 @@ pub(crate) const LOAD_BYTES_MAX: u64 = 16 * MIB;
 pub(crate) const LOADS_BYTES_MAX: u64 = 40 * MIB;
 /// After this many selections without a series, a snapshot lists the names of all metrics once. Findings try dozens of names.
 pub(crate) const MISSES_MAX: usize = 4;
+/// Later snapshots use that list while the tenant has no new samples, unless it is larger.
+pub(crate) const SHARED_NAMES_BYTES_MAX: u64 = 128 * KIB;
+/// With the lists of this many tenants, all are forgotten.
+pub(crate) const SHARED_NAME_LISTS_MAX: usize = 64;
 /// A longer list of series fails its query.
 pub(crate) const SERIES_BYTES_MAX: u64 = 256 * MIB;
 /// ClickHouse ends a read of series after this time. The deadline of the query ends it sooner, by closing the connection.

@@ -51,6 +51,8 @@ struct SharedState {
     clock: Arc<dyn Clock>,
     committed: RwLock<CommittedRuns>,
     streams: Mutex<StreamCache>,
+    /// By the name of their tenant.
+    metric_names: Mutex<HashMap<String, Arc<series::MetricNames>>>,
     /// When a failed read was last logged.
     logged: Mutex<Option<Duration>>,
 }
@@ -88,8 +90,16 @@ impl ClickHouseStore {
     /// A store whose queries use the current runtime, which must have several threads. Its results are incomplete until the first
     /// [`ClickHouseStore::refresh`].
     pub fn new(client: Client, clock: Arc<dyn Clock>) -> ClickHouseStore {
-        let (committed, streams, logged) = Default::default();
-        ClickHouseStore(Arc::new(SharedState { client, runtime: Handle::current(), clock, committed, streams, logged }))
+        let (committed, streams, metric_names, logged) = Default::default();
+        ClickHouseStore(Arc::new(SharedState {
+            client,
+            runtime: Handle::current(),
+            clock,
+            committed,
+            streams,
+            metric_names,
+            logged,
+        }))
     }
 
     /// Reads the commits, which later snapshots then show. `id_of` gives the number that this process has for a tenant; if it has

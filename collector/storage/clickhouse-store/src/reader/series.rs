@@ -11,7 +11,9 @@ use super::{ClickHouseStore, View};
 use crate::client::Shards;
 use crate::commits::CommittedRun;
 use crate::condition::all_of;
-use crate::limits::{LOOKUP_BYTES_MAX, MISSES_MAX, SERIES_BYTES_MAX, SERIES_TIMEOUT};
+use crate::limits::{
+    LOOKUP_BYTES_MAX, MISSES_MAX, SERIES_BYTES_MAX, SERIES_TIMEOUT, SHARED_NAME_LISTS_MAX, SHARED_NAMES_BYTES_MAX,
+};
 use crate::row_binary::RowReader;
 use crate::sample_detail::read_labels;
 use crate::sample_insert::{EXEMPLAR, FLOAT, HISTOGRAM, HOUR_MS, series_id};
@@ -41,12 +43,15 @@ struct Series {
     loads: Mutex<Vec<Load>>,
     /// How many selections have found no series.
     misses: AtomicUsize,
-    /// The names of all metrics in some hours, once there were many of those.
-    names: Mutex<Option<MetricNames>>,
+    /// Listed once there were many misses, here or in an earlier snapshot with the same commits.
+    names: Mutex<Option<Arc<MetricNames>>>,
 }
 
+/// The names of all metrics that a tenant has in some hours.
 #[derive(Debug)]
-struct MetricNames {
+pub(super) struct MetricNames {
+    /// The commits from before the list was read. A series is stored before its commit, so the list has all that they show.
+    runs: Arc<[CommittedRun]>,
     hours: RangeInclusive<i64>,
     all: Vec<Box<str>>,
 }
@@ -71,12 +76,10 @@ impl FetchWatch for StopWatcher<'_> {
 
 impl ExternalSeriesStore for ClickHouseStore {
     fn series(&self, tenant: TenantId) -> Arc<dyn ExternalSeries> {
-        Arc::new(Series {
-            view: self.view(Telemetry::Metrics, tenant),
-            loads: Mutex::default(),
-            misses: 0.into(),
-            names: Mutex::default(),
-        })
+        let view = self.view(Telemetry::Metrics, tenant);
+        let earlier = self.0.metric_names.lock().get(&view.tenant).cloned();
+        let names = earlier.filter(|names| names.covers_commits(&view.runs));
+        Arc::new(Series { view, loads: Mutex::default(), misses: 0.into(), names: Mutex::new(names) })
     }
 }
 
@@ -91,7 +94,7 @@ impl ExternalSeries for Series {
         kinds: RowKinds,
         watch: &dyn QueryWatch,
     ) -> Result<Vec<LabelSet>, SeriesFetchError> {
-        if self.misses.load(Ordering::Relaxed) >= MISSES_MAX && !self.may_name_a_metric(selection, watch)? {
+        if !self.may_name_a_metric(selection, watch)? {
             return Ok(Vec::new());
         }
         let Some(listed) = self.listed(selection, kinds, watch)? else { return Ok(Vec::new()) };
@@ -148,6 +151,13 @@ impl ExternalSeries for Series {
     }
 }
 
+impl MetricNames {
+    fn covers_commits(&self, runs: &[CommittedRun]) -> bool {
+        let known: HashMap<u64, u64> = self.runs.iter().map(|run| (run.run, run.next_sequence)).collect();
+        runs.iter().all(|run| known.get(&run.run) >= Some(&run.next_sequence))
+    }
+}
+
 impl Series {
     /// The runs with samples in a range, and the part of the range that they cover, in milliseconds.
     fn runs_within(&self, first_ms: i64, last_ms: i64) -> Option<(Vec<CommittedRun>, TimeRange)> {
@@ -156,27 +166,33 @@ impl Series {
         super::covering(runs.iter()).map(|times| (runs, times.intersect(range)))
     }
 
-    /// False if no metric of a selection's hours has a name that it accepts.
+    /// False if no metric of a selection's hours has a name that it accepts. The names are listed only after many misses.
     fn may_name_a_metric(&self, selection: &SeriesSelection, watch: &dyn QueryWatch) -> Result<bool, SeriesFetchError> {
         let Some(matcher) = selection.matchers.iter().find(|matcher| &*matcher.name == NAME_LABEL) else {
             return Ok(true);
         };
         let [first, last] = [selection.first_ms, selection.last_ms].map(|time_ms| time_ms.div_euclid(HOUR_MS));
         // The lock is not held meanwhile, because the watch may park this thread.
-        let known = self.names.lock().take();
+        let known = self.names.lock().clone();
         let names = match known {
             Some(names) if names.hours.contains(&first) && names.hours.contains(&last) => names,
-            Some(_) | None => self.list_names(first..=last, watch)?,
+            _ if self.misses.load(Ordering::Relaxed) < MISSES_MAX => return Ok(true),
+            // Selections of two ranges would otherwise replace each other's list.
+            Some(names) => self.list_names(first.min(*names.hours.start())..=last.max(*names.hours.end()), watch)?,
+            None => self.list_names(first..=last, watch)?,
         };
         let mut is_named = false;
         for name in &names.all {
             is_named = is_named || matcher.matches_reporting(name, &|work| watch.worked(work))?;
         }
-        *self.names.lock() = Some(names);
         Ok(is_named)
     }
 
-    fn list_names(&self, hours: RangeInclusive<i64>, watch: &dyn QueryWatch) -> Result<MetricNames, SeriesFetchError> {
+    fn list_names(
+        &self,
+        hours: RangeInclusive<i64>,
+        watch: &dyn QueryWatch,
+    ) -> Result<Arc<MetricNames>, SeriesFetchError> {
         let mut parameters = Parameters::default();
         let source = format!(
             "FROM {} WHERE tenant = {} AND hour BETWEEN {} AND {}",
@@ -186,7 +202,18 @@ impl Series {
             parameters.number("Int64", hours.end())
         );
         let all = self.texts(Some(NAME_LABEL), &ListedSeries { source, parameters, unchecked: Vec::new() }, watch)?;
-        Ok(MetricNames { hours, all })
+        let names = Arc::new(MetricNames { runs: self.view.runs.clone(), hours, all });
+        *self.names.lock() = Some(names.clone());
+        // An incomplete list lacks the names of a shard that may be back for the next snapshot.
+        let bytes: usize = names.all.iter().map(|name| size_of::<Box<str>>() + name.len()).sum();
+        if !self.is_incomplete() && bytes as u64 <= SHARED_NAMES_BYTES_MAX {
+            let mut shared = self.view.shared.metric_names.lock();
+            if shared.len() >= SHARED_NAME_LISTS_MAX {
+                shared.clear();
+            }
+            shared.insert(self.view.tenant.clone(), names.clone());
+        }
+        Ok(names)
     }
 
     /// The condition for the rows of `samples` that count.
