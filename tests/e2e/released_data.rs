@@ -60,16 +60,18 @@ fn unpacked(version: &str) -> tempfile::TempDir {
 }
 
 /// Runs `make.sh` against a new process, kills that, and packs what it leaves.
-fn make_sample() {
-    let dir = configured(OWN_VERSION);
+fn make_sample(version: &str) {
+    let dir = configured(version);
     let process = start_at(MADE_AT, dir.path());
-    let script = fs::read_to_string(folder(OWN_VERSION).join("make.sh")).unwrap();
+    let script = fs::read_to_string(folder(version).join("make.sh")).unwrap();
     let output = process.shell(&script).current_dir(dir.path()).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     drop(process);
-    let archive = folder(OWN_VERSION).join("data.tar.gz");
+    let archive = folder(version).join("data.tar.gz");
     let options = ["--sort=name", "--owner=0", "--group=0", "--numeric-owner", "-czf", text(&archive)];
-    run("tar", &[&options[..], &["-C", text(dir.path()), "data", "cookie"]].concat()).unwrap();
+    let names = ["data", "cookie"].into_iter().filter(|name| dir.path().join(name).exists());
+    let arguments: Vec<&str> = options.into_iter().chain(["-C", text(dir.path())]).chain(names).collect();
+    run("tar", &arguments).unwrap();
 }
 
 fn noted_versions(dir: &Path) -> [String; 3] {
@@ -139,16 +141,16 @@ mod suite_faults {
     #[test]
     fn the_data_of_every_release_opens_and_answers() {
         require_program("redis-cli");
-        // A sample that exists is never made again.
-        let is_wanted = folder(OWN_VERSION).is_dir() && !folder(OWN_VERSION).join("data.tar.gz").exists();
-        if is_wanted && std::env::var_os("UPDATE_EXPECT").is_some() {
-            make_sample();
-        }
         let versions = released_versions();
         assert!(!versions.is_empty());
         for version in versions {
+            // A sample that exists is never made again.
+            if !folder(&version).join("data.tar.gz").exists() && std::env::var_os("UPDATE_EXPECT").is_some() {
+                make_sample(&version);
+            }
             let dir = unpacked(&version);
-            assert_eq!(noted_versions(dir.path()), [version.as_str(); 3]);
+            let number = version.split('-').next().unwrap();
+            assert_eq!(noted_versions(dir.path()), [number; 3]);
             check_data(dir.path());
             let process = start_at(OPENED_AT, dir.path());
             assert!(process.run_page(&format!("tests/formats/data-{version}/answers.md"), dir.path()) > 0);
