@@ -1,6 +1,6 @@
 //! Connects the stores to ClickHouse, and starts and stops the tasks that write there. Also opens the stores for a move.
 
-use crate::components::{Components, METRICS_DIR, store_dir};
+use crate::components::{Components, DirectoryRetention, METRICS_DIR, store_dir};
 use crate::config::{ClickHouseConfig, CollectorConfig};
 use crate::error::CollectorError;
 use crate::share::Storage;
@@ -249,26 +249,23 @@ pub fn move_to_clickhouse(
         runtime,
         report,
     };
+    let mut records = Vec::new();
     for signal in Signal::ALL {
-        let store = RecordStore::open_for(
-            collector,
-            signal,
-            disk.clone(),
-            &data_dir.join(store_dir(signal)),
-            PartSettings::SEALED,
-        );
-        let store = store.map_err(|source| CollectorError::Store { signal: signal.into(), source })?;
-        mover.move_records(
-            &store,
-            &settings.retention(signal.into(), settings.storage(signal).retention, tenants.clone()),
-        )?;
+        let dir = data_dir.join(store_dir(signal));
+        let store = RecordStore::open_for(collector, signal, disk.clone(), &dir, PartSettings::SEALED);
+        records.push(Arc::new(store.map_err(|source| CollectorError::Store { signal: signal.into(), source })?));
     }
-    let store = MetricStore::open(
-        disk.clone(),
-        &data_dir.join(METRICS_DIR),
-        MetricStoreSettings::default(),
-        &MemoryBudget::new(GIB),
-    )?;
-    Ok(mover
-        .move_samples(&store, &settings.retention(Telemetry::Metrics, settings.metrics_retention, tenants.clone()))?)
+    let dir = data_dir.join(METRICS_DIR);
+    let metrics =
+        Arc::new(MetricStore::open(disk.clone(), &dir, MetricStoreSettings::default(), &MemoryBudget::new(GIB))?);
+    let clock = Arc::new(service::SystemClock::new());
+    let retention = DirectoryRetention::read(&settings.retention, tenants.clone(), disk.clone(), data_dir, clock)?;
+    // ClickHouse would expire such data at once.
+    if let Some(held) = retention.expiry(&records, metrics.clone()).held().first() {
+        return Err(CollectorError::ExpiryHeld { held: held.to_string() });
+    }
+    for store in &records {
+        mover.move_records(store, &retention.rules(store.signal().into()))?;
+    }
+    Ok(mover.move_samples(&metrics, &retention.rules(Telemetry::Metrics))?)
 }

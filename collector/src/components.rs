@@ -1,6 +1,7 @@
 //! Builds and connects the collector's components: log, ingest, stores, queries. No socket or thread is started here.
 
 mod metrics;
+mod retention;
 
 use crate::config::ForwardSettings;
 use crate::error::CollectorError;
@@ -11,11 +12,10 @@ use api_core::state::SignalStore;
 use api_core::state::{MetricStores, QueryState};
 use basics::{Clock, Disk, MemoryBudget, TenantName};
 use dashboard_api::{DashboardStore, SharedResults};
-use engine::expiry::{RetentionRule, RetentionRules};
 use engine::retention::RetentionSettings;
 use forwarder::{ForwardResources, ForwardRoute, Forwarder};
 use live_series::LiveSeriesSettings;
-use maintenance::{Maintenance, Merger, SealPolicy, StorePlan};
+use maintenance::{ConfiguredRetention, Expiry, Maintenance, Merger, SealPolicy, StorePlan};
 use metric_store::MetricStore;
 use metrics::MetricsSettings;
 use model::CollectorId;
@@ -33,6 +33,7 @@ use std::sync::Arc;
 use wal::{Recovery, SegmentPreparer, WalSettings, WalWriter};
 
 pub(crate) use metrics::{MetricComponents, STORE_DIR as METRICS_DIR};
+pub(crate) use retention::DirectoryRetention;
 
 /// The directory of a signal's store, relative to the data directory.
 pub(crate) fn store_dir(signal: Signal) -> &'static str {
@@ -58,40 +59,20 @@ pub(crate) struct ComponentSettings {
     pub(crate) ingest: IngestSettings,
     pub(crate) api: QuerySettings,
     pub(crate) application_packages: Arc<[Box<str>]>,
-    pub(crate) logs: StorageSettings,
-    pub(crate) spans: StorageSettings,
+    pub(crate) logs: SealPolicy,
+    pub(crate) spans: SealPolicy,
     pub(crate) metrics: LiveSeriesSettings,
-    pub(crate) metrics_retention: RetentionSettings,
-    pub(crate) retention_rules: BTreeMap<Telemetry, Vec<RetentionRule>>,
+    pub(crate) retention: BTreeMap<Telemetry, ConfiguredRetention>,
     pub(crate) rules: RulesSettings,
     pub(crate) forward: Vec<ForwardSettings>,
 }
 
-/// How a signal is stored.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct StorageSettings {
-    pub(crate) sealing: SealPolicy,
-    /// The age and size limits of its parts.
-    pub(crate) retention: RetentionSettings,
-}
-
 impl ComponentSettings {
-    pub(crate) fn storage(&self, signal: Signal) -> StorageSettings {
+    fn sealing(&self, signal: Signal) -> SealPolicy {
         match signal {
             Signal::Logs => self.logs,
             Signal::Spans => self.spans,
         }
-    }
-
-    /// The retention rules of a signal, with its default.
-    pub(crate) fn retention(
-        &self,
-        signal: Telemetry,
-        default: RetentionSettings,
-        tenants: Arc<TenantDirectory>,
-    ) -> RetentionRules {
-        let rules = self.retention_rules.get(&signal).cloned().unwrap_or_default().into();
-        RetentionRules { rules, default: default.keep, tenant_names: Arc::new(move |tenant| tenants.name_for(tenant)) }
     }
 }
 
@@ -110,6 +91,7 @@ pub(crate) struct Components {
     pub(crate) logs: RecordComponents,
     pub(crate) spans: RecordComponents,
     pub(crate) metrics: MetricComponents,
+    pub(crate) expiry: Arc<Expiry>,
     pub(crate) otlp: Receiver,
     pub(crate) api: Api,
     /// The forwarding routes, one per destination and signal.
@@ -236,24 +218,32 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
     let ingestion = budget.share(budget.limit_bytes() - query_memory_bytes).with_headroom();
     let findings_memory = budget.share(budget.limit_bytes() / FINDINGS_SHARE_OF_BUDGET);
     let tenants = Arc::new(TenantDirectory::open(disk.clone(), &settings.data_dir)?);
+    let retention = DirectoryRetention::read(
+        &settings.retention,
+        tenants.clone(),
+        disk.clone(),
+        &settings.data_dir,
+        clock.clone(),
+    )?;
     let wal::OpenedLog { wal, writer, preparer, recovery } = open_log(&disk, &settings, salt_seed)?;
     let log = Arc::new(TelemetryLog::new(wal, clock.clone()).remembering_retries(disk.clone(), &settings.data_dir));
     let id = open_collector_id(&*disk, &settings.data_dir, salt_seed).map_err(CollectorError::Id)?;
     let ledger = Arc::new(Ledger::new());
     let admission = Ingest::new(Signal::Logs, log.clone(), ledger, tenants.clone(), ingestion, settings.ingest.clone());
-    let (logs, logs_plan) = open_signal(id, Signal::Logs, &settings, &disk, &budget, &admission)?;
-    let (spans, spans_plan) = open_signal(id, Signal::Spans, &settings, &disk, &budget, &admission)?;
+    let (logs, logs_plan) = open_signal(id, Signal::Logs, &settings, &disk, &budget, &admission, &retention)?;
+    let (spans, spans_plan) = open_signal(id, Signal::Spans, &settings, &disk, &budget, &admission, &retention)?;
     let metrics_settings = MetricsSettings {
         data_dir: &settings.data_dir,
         fleet: settings.metrics.clone(),
-        retention: settings.metrics_retention,
-        rules: settings.retention(Telemetry::Metrics, settings.metrics_retention, tenants.clone()),
+        retention: retention.settings(Telemetry::Metrics),
+        rules: retention.rules(Telemetry::Metrics),
         memory_bytes: budget.limit_bytes(),
         salt_seed,
     };
     let (metrics, metrics_plan) = metrics::open(&metrics_settings, &disk, &clock, &admission)?;
     let plans = [logs_plan, spans_plan, metrics_plan];
-    let maintenance = Maintenance::new(&plans, &clock);
+    let expiry = Arc::new(retention.expiry(&[logs.store.clone(), spans.store.clone()], metrics.history.clone()));
+    let maintenance = Maintenance::new(&plans, &clock, expiry.clone());
     let merger = Merger::new(&plans, &clock);
     let store_writer = StoreWriter::new(log.clone())
         .with_records(logs.ingest.clone(), logs.store.clone())
@@ -275,7 +265,8 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
                 Telemetry::Metrics => &metrics.ingest,
             };
             let dir = settings.data_dir.join(FORWARD_DIR);
-            let context = ForwardResources { disk: disk.clone(), dir: &dir, clock: clock.clone() };
+            let context =
+                ForwardResources { disk: disk.clone(), dir: &dir, clock: clock.clone(), expiry_clock: expiry.clock() };
             let forwarder = Forwarder::new(context, ingest.clone(), destination.clone(), forwarded_tenants.clone());
             forwarded.push(forwarder.route());
             forwarders.push(forwarder);
@@ -301,6 +292,7 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
         clock.clone(),
         findings_memory,
     ));
+    book.incidents.expire_by(expiry.clock());
     let positions = RulesResources {
         disk,
         data_dir,
@@ -328,6 +320,7 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
         names: Arc::new(NameIndexes::new(&budget, query.stop.clone())),
         query,
         backup,
+        expiry: expiry.clone(),
         rules: book.clone(),
         alert_receivers: alert_receivers.clone(),
         views: views.clone(),
@@ -355,6 +348,7 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
         logs,
         spans,
         metrics,
+        expiry,
         otlp,
         api,
         forwarded,
@@ -405,6 +399,7 @@ fn open_signal(
     disk: &Arc<dyn Disk>,
     budget: &MemoryBudget,
     admission: &Ingest,
+    retention: &DirectoryRetention,
 ) -> Result<(RecordComponents, StorePlan), CollectorError> {
     let part_settings =
         PartSettings::SEALED.fit_into(budget.limit_bytes()).fit_into_queries(settings.api.query_memory_bytes);
@@ -417,11 +412,11 @@ fn open_signal(
     for (tenant, records) in store.parts().ledger_bases() {
         admission.ledger().begin_with(tenant, signal.into(), records);
     }
-    let StorageSettings { sealing, retention } = settings.storage(signal);
-    let sealing = sealing.fit_into(budget.limit_bytes());
-    let rules = settings.retention(signal.into(), retention, admission.tenants().clone());
+    let sealing = settings.sealing(signal).fit_into(budget.limit_bytes());
+    let rules = retention.rules(signal.into());
+    let retention = retention.settings(signal.into());
     store.parts().lifecycle().retain_by(rules.clone());
     let ingest = Arc::new(admission.sibling(signal, rules).paced_by(store.clone(), sealing.head_bytes));
-    let plan = StorePlan { store: store.clone(), log: ingest.consumer(), sealing, retention };
+    let plan = StorePlan { signal: signal.into(), store: store.clone(), log: ingest.consumer(), sealing, retention };
     Ok((RecordComponents { ingest, store, retention }, plan))
 }

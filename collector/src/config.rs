@@ -33,15 +33,15 @@ pub use scrape::ScrapeConfig;
 pub use slos::SloConfig;
 pub use syslog::{SyslogConfig, SyslogProtocol};
 
-use crate::components::{ComponentSettings, StorageSettings};
+use crate::components::ComponentSettings;
 use crate::error::CollectorError;
 use crate::ingestion_rules::read_ingestion_rules;
 use basics::{KIB, TenantName};
-use engine::retention::RetentionSettings;
 use ingest_rules::ActiveRules;
 use live_series::LiveSeriesSettings;
 use maintenance::SealPolicy;
 use pipeline::{IngestSettings, Telemetry};
+use retention::RetentionKeys;
 use scheduler::QuerySettings;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -164,14 +164,14 @@ pub struct WalConfig {
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct StorageConfig {
-    /// How long to keep records that match no retention rule. Records older than their tenant's longest retention are
-    /// rejected on arrival.
+    /// How long to keep records that match no retention rule. By default 30 days, or longer if the data directory remembers a
+    /// longer setting. Records older than their tenant's longest retention are rejected on arrival.
     #[schemars(extend("x-least" = "1h"))]
-    pub retention: ConfigDuration,
+    pub retention: Option<ConfigDuration>,
     /// Retention overrides by tenant, service and level. The first matching rule applies, including to records that are
-    /// already stored.
+    /// already stored. Without this key, remembered rules go on keeping records for longer; `[]` ends them.
     #[schemars(length(max = 256))]
-    pub retention_rules: Vec<RetentionRuleConfig>,
+    pub retention_rules: Option<Vec<RetentionRuleConfig>>,
     /// Maximum disk space for records, across all tenants. Above this limit the oldest data is deleted, even today's.
     /// Unlimited by default.
     #[schemars(extend("x-least" = "64MiB"))]
@@ -205,12 +205,14 @@ pub struct MetricsConfig {
     /// Resources that differ in nothing else write the same series.
     #[schemars(length(max = 64))]
     pub resource_labels_excluded: Vec<String>,
-    /// How long to keep samples. Older samples are rejected on arrival.
+    /// How long to keep samples. By default 30 days, or longer if the data directory remembers a longer setting. Older samples
+    /// are rejected on arrival.
     #[schemars(extend("x-least" = "1h"))]
-    pub retention: ConfigDuration,
-    /// Retention overrides by tenant. The first matching rule applies, including to samples that are already stored.
+    pub retention: Option<ConfigDuration>,
+    /// Retention overrides by tenant. The first matching rule applies, including to samples that are already stored. Without this
+    /// key, remembered rules go on keeping samples for longer; `[]` ends them.
     #[schemars(length(max = 256))]
-    pub retention_rules: Vec<TenantRetentionConfig>,
+    pub retention_rules: Option<Vec<TenantRetentionConfig>>,
     /// Maximum disk space for samples, across all tenants. Above this limit the oldest data is deleted. Unlimited by
     /// default.
     #[schemars(extend("x-least" = "64MiB"))]
@@ -269,8 +271,8 @@ impl Default for StorageConfig {
     fn default() -> Self {
         let SealPolicy { head_bytes, head_age, is_on, .. } = SealPolicy::default();
         StorageConfig {
-            retention: ConfigDuration(IngestSettings::default().retention),
-            retention_rules: Vec::new(),
+            retention: None,
+            retention_rules: None,
             retention_bytes: None,
             head_size: ConfigSize(head_bytes),
             head_age: ConfigDuration(head_age),
@@ -285,8 +287,8 @@ impl Default for MetricsConfig {
             series: LiveSeriesSettings::default().series_max,
             resource_labels: model::ENVIRONMENT_KEYS.map(String::from).into(),
             resource_labels_excluded: Vec::new(),
-            retention: ConfigDuration(IngestSettings::default().retention),
-            retention_rules: Vec::new(),
+            retention: None,
+            retention_rules: None,
             retention_bytes: None,
         }
     }
@@ -362,8 +364,8 @@ impl CollectorConfig {
         self.sign_in.check(check);
         self.quotas.check(check);
         self.mask.check(check);
-        for (_, section, rules) in self.retention_rules() {
-            retention::check(section, &rules, check);
+        for signal in self.retention() {
+            signal.check(check);
         }
         self.rules.check(check);
         slos::check(&self.slos, check);
@@ -372,13 +374,17 @@ impl CollectorConfig {
         forward::check(&self.forward, check);
     }
 
-    /// The retention rules of each signal, with the key of its section.
-    pub(crate) fn retention_rules(&self) -> [(Telemetry, &'static str, Vec<RetentionRuleConfig>); 3] {
-        [
-            (Telemetry::Logs, "collector.logs", self.logs.retention_rules.clone()),
-            (Telemetry::Spans, "collector.traces", self.traces.retention_rules.clone()),
-            (Telemetry::Metrics, "collector.metrics", self.metrics.retention_rules.iter().map(Into::into).collect()),
-        ]
+    /// The keys about retention of each signal.
+    fn retention(&self) -> [RetentionKeys; 3] {
+        let metrics = RetentionKeys {
+            signal: Telemetry::Metrics,
+            section: "collector.metrics",
+            retention: self.metrics.retention,
+            rules: self.metrics.retention_rules.as_ref().map(|rules| rules.iter().map(Into::into).collect()),
+            bytes: self.metrics.retention_bytes,
+        };
+        let logs = self.logs.retention_keys(Telemetry::Logs, "collector.logs");
+        [logs, self.traces.retention_keys(Telemetry::Spans, "collector.traces"), metrics]
     }
 
     /// The listen addresses, each with its configuration key.
@@ -419,8 +425,8 @@ impl CollectorConfig {
                 .iter()
                 .map(|name| name.as_str().into())
                 .collect(),
-            logs: self.logs.settings(),
-            spans: self.traces.settings(),
+            logs: self.logs.sealing(),
+            spans: self.traces.sealing(),
             metrics: LiveSeriesSettings {
                 series_max: self.metrics.series,
                 resource_labels: self.metrics.resource_labels.iter().map(|key| key.as_str().into()).collect(),
@@ -433,29 +439,24 @@ impl CollectorConfig {
             },
             rules: self.rules.settings(&self.slos),
             forward: self.forward.iter().map(ForwardConfig::settings).collect(),
-            retention_rules: self
-                .retention_rules()
-                .map(|(signal, _, rules)| (signal, rules.iter().map(RetentionRuleConfig::settings).collect()))
-                .into(),
-            metrics_retention: RetentionSettings {
-                keep: self.metrics.retention.0,
-                bytes_max: self.metrics.retention_bytes.map(|size| size.0),
-            },
+            retention: self.retention().map(|keys| (keys.signal, keys.settings())).into(),
         })
     }
 }
 
 impl StorageConfig {
-    fn settings(&self) -> StorageSettings {
-        StorageSettings {
-            sealing: SealPolicy {
-                is_on: self.seal,
-                head_bytes: self.head_size.0,
-                head_age: self.head_age.0,
-                ..SealPolicy::default()
-            },
-            retention: RetentionSettings { keep: self.retention.0, bytes_max: self.retention_bytes.map(|size| size.0) },
+    fn sealing(&self) -> SealPolicy {
+        SealPolicy {
+            is_on: self.seal,
+            head_bytes: self.head_size.0,
+            head_age: self.head_age.0,
+            ..SealPolicy::default()
         }
+    }
+
+    fn retention_keys(&self, signal: Telemetry, section: &'static str) -> RetentionKeys {
+        let rules = self.retention_rules.clone();
+        RetentionKeys { signal, section, retention: self.retention, rules, bytes: self.retention_bytes }
     }
 }
 

@@ -22,6 +22,17 @@ pub enum CollectorError {
     /// The id of the collector cannot be read or written.
     #[error("cannot open the collector id; restore its file from a backup, or delete it to give the records new ids")]
     Id(#[source] basics::StateError),
+    /// The file with the remembered retention cannot be read.
+    #[error("cannot read the retention that the data directory remembers")]
+    Retention(#[source] basics::StateError),
+    /// A move to ClickHouse would remove data whose expiry is held back.
+    #[error(
+        "{held}; start the collector, and set the retention or run `outrigger data confirm-expiry`, before you move them"
+    )]
+    ExpiryHeld {
+        /// What is kept, and why.
+        held: String,
+    },
     /// An incident file cannot be read.
     #[error(transparent)]
     Incident(#[from] incident::IncidentError),
@@ -155,7 +166,8 @@ impl CollectorError {
         match self {
             CollectorError::Incident(error) => error.class(),
             CollectorError::Log(source) | CollectorError::Replay(source) => source.class(),
-            CollectorError::Id(error) => error.class(),
+            CollectorError::Id(error) | CollectorError::Retention(error) => error.class(),
+            CollectorError::ExpiryHeld { .. } => ErrorClass::Invalid,
             CollectorError::Tenants(error) => error.class(),
             CollectorError::Store { source, .. } => source.class(),
             CollectorError::Metrics(error) => error.class(),

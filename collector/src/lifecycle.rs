@@ -42,6 +42,7 @@ pub struct PreparedCollector {
     sign_in: SignIn,
     bucket: Option<InBucket>,
     clickhouse: Option<InClickHouse>,
+    retention_notes: Vec<String>,
 }
 
 /// What a collector has besides when it has a bucket.
@@ -96,6 +97,11 @@ impl PreparedCollector {
         left.filter_map(|left| left.days).min_by(f64::total_cmp)
     }
 
+    /// Says which retention is remembered, and which data this start removes or holds back; one sentence each.
+    pub fn retention_notes(&self) -> &[String] {
+        &self.retention_notes
+    }
+
     /// Adds the bridges of this process, which the web UI shows unless the configuration names others.
     pub fn beside(self, beside: LocalBridges) -> PreparedCollector {
         PreparedCollector { beside, ..self }
@@ -116,6 +122,7 @@ impl PreparedCollector {
             sign_in,
             bucket,
             mut clickhouse,
+            retention_notes: _,
         } = self;
         let ProcessContext { budget, health, registry, .. } = &context;
         let signals: Vec<RecordComponents> = components.signals().into_iter().cloned().collect();
@@ -124,6 +131,7 @@ impl PreparedCollector {
             metrics::MetricSources {
                 signals,
                 metrics: components.metrics.clone(),
+                expiry: components.expiry.clone(),
                 forwarded: components.forwarded.clone(),
                 alert_receivers: components.alert_receivers.clone(),
                 bucket: bucket.as_ref().map(|bucket| bucket.open.clone()),
@@ -261,8 +269,10 @@ impl Collector {
             .or(clickhouse.as_ref().map(InClickHouse::storage));
         share::connect(storage, &components, &mut workers, &context);
         components.book.awaits_own_metrics.store(true, Ordering::Release);
+        let retention_notes = components.expiry.begin();
         let threads = Threads::start(&components, workers).await?;
         Ok(PreparedCollector {
+            retention_notes,
             scraper: Scraper::new(scrape, components.otlp.clone(), &context),
             components,
             threads,

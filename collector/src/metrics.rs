@@ -157,6 +157,11 @@ service::define_metrics! {
             "Days until there is no space for more parts, at the current rate; absent when old parts expire by age first.",
             SIGNAL,
         ),
+        ExpiryHeldBytes = gauge(
+            "outrigger_expiry_held_bytes",
+            "Bytes of parts with data that is kept beyond its retention until `outrigger data confirm-expiry`; absent when there is none.",
+            SIGNAL,
+        ),
         FleetSeries = gauge("outrigger_fleet_series", "Series whose newest value is served at /metrics/fleet.", &[]),
         FleetMemoryBytes = gauge(
             "outrigger_fleet_memory_bytes",
@@ -298,6 +303,7 @@ service::define_metrics! {
 pub(crate) struct MetricSources {
     pub(crate) signals: Vec<RecordComponents>,
     pub(crate) metrics: MetricComponents,
+    pub(crate) expiry: Arc<maintenance::Expiry>,
     pub(crate) forwarded: Vec<Arc<ForwardRoute>>,
     pub(crate) alert_receivers: AlertReceivers,
     pub(crate) bucket: Option<OpenBucket>,
@@ -526,7 +532,10 @@ fn read_bucket(samples: &mut Samples, open: &OpenBucket) {
     set(samples, Metric::BucketCacheRequests, &["miss"], cache.misses);
 }
 
-fn read_storage_left(samples: &mut Samples, MetricSources { signals, clock, .. }: &MetricSources) {
+fn read_storage_left(samples: &mut Samples, MetricSources { signals, expiry, clock, .. }: &MetricSources) {
+    for held in expiry.held() {
+        set(samples, Metric::ExpiryHeldBytes, &[held.data.signal.name()], held.data.bytes);
+    }
     let left = record_store::days_left(signals.iter().map(|signal| (&*signal.store, signal.retention)), clock.now());
     for (of, left) in signals.iter().zip(left) {
         if let Some(days) = left.and_then(|left| left.days) {

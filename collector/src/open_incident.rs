@@ -44,7 +44,7 @@ impl OpenIncident {
         let address = ListenAddress::new("127.0.0.1", port);
         let listener = bind(BindRequest { key: WEB_KEY, address: &address, has_credentials: false, tls: None })?;
         let mut config = CollectorConfig::default();
-        let retention = ConfigDuration(RETENTION);
+        let retention = Some(ConfigDuration(RETENTION));
         config.logs.retention = retention;
         config.traces.retention = retention;
         config.metrics.retention = retention;

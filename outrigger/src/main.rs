@@ -104,6 +104,7 @@ fn run(line: CommandLine) -> Result<(), Failure> {
         Some(Command::Data(DataCommand::RebuildIndex(args))) => commands::data::rebuild_index(&args),
         Some(Command::Data(DataCommand::ClickhouseSchema(args))) => commands::data::clickhouse_schema(&args),
         Some(Command::Data(DataCommand::MoveToClickhouse(args))) => commands::data::move_to_clickhouse(&args),
+        Some(Command::Data(DataCommand::ConfirmExpiry(args))) => in_a_runtime(commands::data::confirm_expiry(args)),
         Some(Command::Data(DataCommand::Sql(args))) => commands::data::sql(&args),
         Some(Command::Data(DataCommand::Adopt(args))) => in_a_runtime(commands::data::adopt(args)),
         Some(Command::Data(DataCommand::Fetch(args))) => in_a_runtime(commands::data::fetch(args)),

@@ -163,4 +163,21 @@ mod suite_faults {
             check_data(dir.path());
         }
     }
+
+    #[test]
+    fn an_upgrade_without_the_configured_retention_keeps_old_data() {
+        require_program("redis-cli");
+        let version = "0.1.0-f7b8d6de";
+        let dir = unpacked(version);
+        let config = dir.path().join("outrigger.yaml");
+        let settings = fs::read_to_string(&config).unwrap();
+        let others: Vec<&str> = settings.lines().filter(|line| !line.contains("retention")).collect();
+        fs::write(&config, others.join("\n")).unwrap();
+        let process = start_at(OPENED_AT, dir.path());
+        testkit::eventually("maintenance has looked at expiry", || {
+            let log = fs::read_to_string(dir.path().join("log")).unwrap();
+            log.contains("expiry is held back") || log.contains("parts expired")
+        });
+        assert!(process.run_page(&format!("tests/formats/data-{version}/answers.md"), dir.path()) > 0);
+    }
 }

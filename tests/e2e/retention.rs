@@ -1,5 +1,7 @@
 //! Retention by service, level and tenant, on records that were stored under another configuration.
 
+mod held;
+
 use crate::endings::balanced;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;

@@ -57,6 +57,7 @@ pub(crate) fn open(
     let ingest = Arc::new(ingest.limited_by(fleet.clone(), history.clone()));
     let store = Arc::new(MaintainedMetrics::new(fleet.clone(), history.clone(), ingest.consumer(), clock.clone()));
     let sealing = SealPolicy::for_metrics(settings.memory_bytes);
-    let plan = StorePlan { store, log: ingest.consumer(), sealing, retention: settings.retention };
+    let plan =
+        StorePlan { signal: Telemetry::Metrics, store, log: ingest.consumer(), sealing, retention: settings.retention };
     Ok((MetricComponents { ingest, fleet, history }, plan))
 }

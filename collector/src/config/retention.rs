@@ -1,12 +1,22 @@
-//! The lists `retention_rules` of `collector.logs`, `collector.traces` and `collector.metrics`.
+//! The keys about retention in `collector.logs`, `collector.traces` and `collector.metrics`.
 
 use super::{check_tenants, tenant_names};
 use engine::expiry::RetentionRule;
-use model::Level;
+use maintenance::ConfiguredRetention;
+use model::{Level, Telemetry};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use service::config::{Check, ConfigDuration};
+use service::config::{Check, ConfigDuration, ConfigSize};
 use std::collections::BTreeMap;
+
+/// The keys about retention in the section of one signal.
+pub(super) struct RetentionKeys {
+    pub(super) signal: Telemetry,
+    pub(super) section: &'static str,
+    pub(super) retention: Option<ConfigDuration>,
+    pub(super) rules: Option<Vec<RetentionRuleConfig>>,
+    pub(super) bytes: Option<ConfigSize>,
+}
 
 /// Overrides the retention of matching records. A record must meet all conditions of the rule.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -63,6 +73,20 @@ pub struct TenantRetentionConfig {
     pub retention: ConfigDuration,
 }
 
+impl RetentionKeys {
+    pub(super) fn check(&self, check: &mut Check<'_>) {
+        check_rules(self.section, self.rules.as_deref().unwrap_or_default(), check);
+    }
+
+    pub(super) fn settings(&self) -> ConfiguredRetention {
+        ConfiguredRetention {
+            default: self.retention.map(|retention| retention.0),
+            rules: self.rules.as_ref().map(|rules| rules.iter().map(RetentionRuleConfig::settings).collect()),
+            bytes_max: self.bytes.map(|size| size.0),
+        }
+    }
+}
+
 impl From<&TenantRetentionConfig> for RetentionRuleConfig {
     fn from(rule: &TenantRetentionConfig) -> RetentionRuleConfig {
         let tenants = rule.tenants.clone();
@@ -72,7 +96,7 @@ impl From<&TenantRetentionConfig> for RetentionRuleConfig {
 }
 
 impl RetentionRuleConfig {
-    pub(super) fn settings(&self) -> RetentionRule {
+    fn settings(&self) -> RetentionRule {
         RetentionRule {
             tenants: tenant_names(&self.tenants),
             services: self.services.clone(),
@@ -121,7 +145,7 @@ impl RetentionLevel {
 }
 
 /// Reports invalid tenants, and rules that would apply to all records or to none. `section` is the key of the signal.
-pub(super) fn check(section: &str, rules: &[RetentionRuleConfig], check: &mut Check<'_>) {
+fn check_rules(section: &str, rules: &[RetentionRuleConfig], check: &mut Check<'_>) {
     let key_of = |index: usize| format!("{section}.retention_rules[{index}]");
     for (index, rule) in rules.iter().enumerate() {
         let key = key_of(index);

@@ -1,14 +1,14 @@
 //! A collector on a temporary directory, spoken to without sockets.
 
-use crate::components::{self, ComponentSettings, Components, MetricComponents, Resources, StorageSettings, Workers};
+use crate::components::{self, ComponentSettings, Components, MetricComponents, Resources, Workers};
 use crate::own_metrics::OwnMetrics;
 use basics::{Disk, GIB, MIB, MemoryBudget, OsDisk};
 use bytes::{BufMut, Bytes, BytesMut};
-use engine::retention::RetentionSettings;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use http::{HeaderMap, Request, Response, StatusCode};
 use http_body_util::{BodyExt, Full};
+use maintenance::ConfiguredRetention;
 use maintenance::{Maintenance, SealPolicy};
 use opentelemetry_proto::tonic::collector::logs::v1::{ExportLogsServiceRequest, ExportLogsServiceResponse};
 use opentelemetry_proto::tonic::common::v1::{AnyValue, KeyValue, any_value::Value};
@@ -155,8 +155,7 @@ impl Harness {
 
     /// A collector that serves, and whose replay begins with [`Harness::begin_replay`].
     pub(super) fn open_held(setup: Setup) -> Harness {
-        let retention = RetentionSettings { keep: setup.ingest.retention, bytes_max: None };
-        let storage = StorageSettings { sealing: setup.sealing, retention };
+        let retention = ConfiguredRetention { default: Some(setup.ingest.retention), ..ConfiguredRetention::default() };
         let settings = ComponentSettings {
             data_dir: setup.dir().to_owned(),
             segment_bytes: MIB,
@@ -164,11 +163,10 @@ impl Harness {
             ingest: setup.ingest.clone(),
             api: setup.api.clone(),
             application_packages: Arc::default(),
-            logs: storage,
-            spans: storage,
+            logs: setup.sealing,
+            spans: setup.sealing,
             metrics: setup.metrics.clone(),
-            metrics_retention: retention,
-            retention_rules: std::collections::BTreeMap::new(),
+            retention: model::Telemetry::ALL.map(|signal| (signal, retention.clone())).into(),
             rules: crate::config::RulesConfig::default().settings(&[]),
             forward: Vec::new(),
         };

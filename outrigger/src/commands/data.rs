@@ -1,12 +1,13 @@
 //! `outrigger data`: maintains the stored data.
 //!
 //! `check` reads every byte and verifies its checksum, without starting. `rebuild-index` rebuilds damaged indexes.
-//! `backup`, `restore`, `sql`, `clickhouse-schema`, `move-to-clickhouse` and the commands that need the bucket have modules of their own.
+//! `backup`, `restore`, `confirm-expiry`, `sql`, `clickhouse-schema`, `move-to-clickhouse` and the commands that need the bucket have modules of their own.
 
 mod archive;
 mod backup;
 mod bucket;
 mod clickhouse_schema;
+mod confirm_expiry;
 mod files;
 mod move_to_clickhouse;
 mod restore;
@@ -20,6 +21,7 @@ use crate::server::unfinished::refuse_unfinished;
 pub(crate) use backup::{BackupArgs, backup};
 pub(crate) use bucket::{AdoptArgs, FetchArgs, adopt, fetch};
 pub(crate) use clickhouse_schema::{ClickhouseSchemaArgs, clickhouse_schema};
+pub(crate) use confirm_expiry::{ConfirmExpiryArgs, confirm_expiry};
 pub(crate) use move_to_clickhouse::move_to_clickhouse;
 pub(crate) use restore::{RestoreArgs, restore};
 pub(crate) use sql::{SqlArgs, sql};
@@ -231,6 +233,8 @@ pub(crate) enum DataCommand {
     Restore(RestoreArgs),
     /// Verify stored records and rebuild damaged indexes from them
     RebuildIndex(CheckDataArgs),
+    /// Remove the data that a running collector keeps after a jump of the clock, or because its retention is unknown
+    ConfirmExpiry(ConfirmExpiryArgs),
     /// Print SQL that creates DuckDB views of the stored logs and spans
     Sql(SqlArgs),
     /// Print SQL that creates the tables in ClickHouse

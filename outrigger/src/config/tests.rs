@@ -215,7 +215,7 @@ fn a_retention_rule_behind_a_wildcard_for_all_is_refused() {
     }
     assert!(read(&text("services: ['*'], levels: [debug]", "services: [audit]")).is_ok());
     let config = read(&text("resource: { shard: 7, audit: true }", "services: ['*']")).unwrap();
-    assert_eq!(config.collector.logs.retention_rules[0].resource.values().collect::<Vec<_>>(), ["true", "7"]);
+    assert_eq!(config.collector.logs.retention_rules.unwrap()[0].resource.values().collect::<Vec<_>>(), ["true", "7"]);
 }
 
 #[test]

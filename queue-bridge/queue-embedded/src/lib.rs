@@ -15,8 +15,10 @@ pub use error::OpenError;
 
 use parking_lot::Mutex;
 use queue_backend::BackendError;
-use queue_engine::{Engine, EngineContext, EngineSettings, OpenReport, OpenedEngine, SubscriptionRef};
-use service::{DataLock, MaintenanceLock, ProcessContext};
+use queue_engine::{
+    Engine, EngineContext, EngineSettings, OpenReport, OpenedEngine, SubscriptionRef, SubscriptionSettings,
+};
+use service::{DataLock, ExpiryClock, MaintenanceLock, ProcessContext, StoredData};
 use std::sync::Arc;
 use threads::Threads;
 use waiters::Waiters;
@@ -47,13 +49,17 @@ impl EmbeddedQueue {
             run_id: service::clock::random_u64(),
             on_ready: Box::new(move |subscription| woken.wake(subscription)),
         };
+        let dir = settings.dir.clone();
         let no_backup = maintenance.hold();
         let OpenedEngine { engine, wal_writer, segment_preparer, report } =
             queue_engine::open(settings, engine_context)?;
         drop(no_backup);
         log_opened(&report);
+        let data = StoredData { shortest_retention: SubscriptionSettings::default().dead_kept_for, newest: None };
+        let expiry_clock = Arc::new(ExpiryClock::open(context.disk.clone(), &dir, engine.steady_clock(), data));
+        engine.expire_dead_letters_by(expiry_clock.clone());
         let health = context.health.clone();
-        let threads = Threads::start(engine.clone(), wal_writer, segment_preparer, health, maintenance)?;
+        let threads = Threads::start(engine.clone(), wal_writer, segment_preparer, health, maintenance, expiry_clock)?;
         Ok(EmbeddedQueue { engine, waiters, running: Mutex::new(Some((threads, lock))) })
     }
 

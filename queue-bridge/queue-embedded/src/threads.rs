@@ -5,7 +5,8 @@
 use crate::error::OpenError;
 use basics::error_chain;
 use queue_engine::Engine;
-use service::{Health, MaintenanceLock, Tasks, ThreadKind};
+use service::{ExpiryClock, Health, MaintenanceLock, Tasks, ThreadKind};
+use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::time::Duration;
 use wal::{SegmentPreparer, WalState, WalWriter};
@@ -32,6 +33,7 @@ impl Threads {
         segment_preparer: SegmentPreparer,
         health: Health,
         lock: MaintenanceLock,
+        expiry_clock: Arc<ExpiryClock>,
     ) -> Result<Threads, OpenError> {
         let log = Tasks::new();
         let maintenance = Tasks::new();
@@ -39,7 +41,9 @@ impl Threads {
         let maintained = engine.clone();
         writer(&log, "queue wal writer", move || wal_writer.run())?;
         writer(&log, "queue wal spares", move || segment_preparer.run())?;
-        writer(&maintenance, "queue maintenance", move || maintain(&maintained, &health, &lock, &stopped))?;
+        writer(&maintenance, "queue maintenance", move || {
+            maintain(&maintained, &health, &lock, &expiry_clock, &stopped)
+        })?;
         Ok(Threads { engine, log, maintenance, stop })
     }
 
@@ -57,13 +61,20 @@ fn writer(tasks: &Tasks, name: &'static str, work: impl FnOnce() + Send + 'stati
     tasks.thread(name, ThreadKind::Writer, work).map_err(|source| OpenError::Thread { name, source })
 }
 
-fn maintain(engine: &Engine, health: &Health, lock: &MaintenanceLock, stopped: &Receiver<()>) {
+fn maintain(
+    engine: &Engine,
+    health: &Health,
+    lock: &MaintenanceLock,
+    expiry_clock: &ExpiryClock,
+    stopped: &Receiver<()>,
+) {
     let mut logged = None;
     while stopped.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
-        if let Some(_no_backup) = lock.try_hold()
-            && let Err(error) = engine.maintain()
-        {
-            tracing::warn!(error = error_chain(&error).as_str(), "a queue checkpoint failed and will be retried");
+        if let Some(_no_backup) = lock.try_hold() {
+            expiry_clock.maintain(&|| engine.longest_dead_letter_retention());
+            if let Err(error) = engine.maintain() {
+                tracing::warn!(error = error_chain(&error).as_str(), "a queue checkpoint failed and will be retried");
+            }
         }
         let log = engine.log_stats().state;
         match log {
@@ -77,6 +88,9 @@ fn maintain(engine: &Engine, health: &Health, lock: &MaintenanceLock, stopped: &
             WalState::Ok => None,
         };
         log_change(&mut logged, refuses_for);
+    }
+    if let Some(_no_backup) = lock.try_hold() {
+        expiry_clock.save();
     }
 }
 

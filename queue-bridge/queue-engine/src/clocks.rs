@@ -53,6 +53,19 @@ pub(crate) struct Clocks {
     origin: Timestamp,
 }
 
+/// The steady clock alone.
+pub(crate) struct SteadyClock(Clocks);
+
+impl Clock for SteadyClock {
+    fn now(&self) -> Timestamp {
+        self.0.now().steady
+    }
+
+    fn monotonic(&self) -> Duration {
+        self.0.monotonic()
+    }
+}
+
 impl Moment {
     /// Tells whether the moment has been reached.
     pub(crate) fn is_past(self, now: Now) -> bool {
@@ -108,6 +121,10 @@ impl Clocks {
 
     pub(crate) fn now(&self) -> Now {
         Now { wall: self.clock.now(), steady: self.origin.saturating_add(self.clock.monotonic()) }
+    }
+
+    pub(crate) fn steady(&self) -> SteadyClock {
+        SteadyClock(Clocks { clock: self.clock.clone(), origin: self.origin })
     }
 
     /// Time since the start, for pauses that do not outlive it.

@@ -13,21 +13,44 @@ use crate::limits::{CHANGED_AT_ONCE, CHUNKS_EXPIRED_AT_ONCE, EXAMINED_AT_ONCE, I
 use crate::pull::release_key;
 use crate::shares::fair_cut;
 use crate::state::QueueState;
-use basics::{TenantName, ignore_error};
+use basics::{Clock, TenantName, Timestamp, ignore_error};
 use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
 
 /// Subscriptions scanned per call. The next call resumes after them.
 const EXAMINED_MAX: usize = 40 * EXAMINED_AT_ONCE;
 
 impl Engine {
+    /// The clock on which dead letters age. It ignores corrections of the wall clock, but counts the time between two runs.
+    pub fn steady_clock(&self) -> Arc<dyn Clock> {
+        Arc::new(self.shared.clocks.steady())
+    }
+
+    /// Lets dead letters expire by a clock that may stay behind [`Engine::steady_clock`].
+    pub fn expire_dead_letters_by(&self, clock: Arc<dyn Clock>) {
+        self.shared.dead_letter_clock.get_or_init(|| clock);
+    }
+
+    /// The longest time for which any subscription keeps dead letters.
+    pub fn longest_dead_letter_retention(&self) -> Duration {
+        let state = self.shared.lock();
+        state.subscriptions.values().map(|subscription| subscription.settings.dead_kept_for).max().unwrap_or_default()
+    }
+
+    fn dead_letter_time(&self, now: Now) -> Timestamp {
+        self.shared.dead_letter_clock.get().map_or(now.steady, |clock| clock.now())
+    }
+
     /// Scans some subscriptions for expired messages.
     pub(crate) fn end_expired(&self, maintenance: &mut Maintenance) -> Result<(), QueueError> {
         let now = self.shared.now();
+        let dead_time = self.dead_letter_time(now);
         for _ in 0..EXAMINED_MAX / EXAMINED_AT_ONCE {
             let (found, next) = {
                 let state = self.shared.lock();
                 let mut examined = state.subscriptions.range(maintenance.expiry_from..);
-                let found = examined.by_ref().take(EXAMINED_AT_ONCE).filter(|(_, of)| has_expired(now, of));
+                let found = examined.by_ref().take(EXAMINED_AT_ONCE).filter(|(_, of)| has_expired(now, dead_time, of));
                 let found: Vec<u32> = found.map(|(id, _)| *id).collect();
                 (found, examined.next().map(|(id, _)| *id))
             };
@@ -129,7 +152,7 @@ impl Engine {
         let mut changes = Changes::new(&mut state, subscription);
         let Some(of) = changes.subscription() else { return Ok(0) };
         let expired = of.expired(now, CHANGED_AT_ONCE);
-        let dead = of.excess_dead(now, CHANGED_AT_ONCE);
+        let dead = of.excess_dead(self.dead_letter_time(now), CHANGED_AT_ONCE);
         let keys: BTreeSet<u64> = expired.iter().filter_map(|sequence| Some(of.get(*sequence)?.key)).collect();
         of.counts.expired += expired.len() as u64;
         let old = dead.iter().filter(|(_, is_old)| *is_old).count();
@@ -153,8 +176,8 @@ impl Engine {
 }
 
 /// Whether a subscription has expired messages or excess dead letters.
-fn has_expired(now: Now, subscription: &crate::subscription::Subscription) -> bool {
+fn has_expired(now: Now, dead_time: Timestamp, subscription: &crate::subscription::Subscription) -> bool {
     !subscription.expired(now, 1).is_empty()
-        || !subscription.excess_dead(now, 1).is_empty()
+        || !subscription.excess_dead(dead_time, 1).is_empty()
         || Cause::ALL.into_iter().any(|cause| subscription.deferred(cause).first_expired(now).is_some())
 }

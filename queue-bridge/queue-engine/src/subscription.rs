@@ -321,11 +321,11 @@ impl Subscription {
     }
 
     /// Up to `count_max` dead letters beyond the subscription's limits, oldest first, and whether each is too old.
-    pub(crate) fn excess_dead(&self, now: Now, count_max: usize) -> Vec<(u64, bool)> {
+    pub(crate) fn excess_dead(&self, now: Timestamp, count_max: usize) -> Vec<(u64, bool)> {
         let mut bytes = self.dead.bytes;
         let mut count = self.dead.messages.len();
         let excess = self.dead.by_age.iter().map_while(|(since, sequence)| {
-            let is_old = since.saturating_add(self.settings.dead_kept_for) <= now.steady;
+            let is_old = since.saturating_add(self.settings.dead_kept_for) <= now;
             let is_large = bytes > self.settings.dead_bytes_max || count > DEAD_PER_SUBSCRIPTION_MAX;
             bytes -= self.dead.messages.get(sequence).map_or(0, |open| u64::from(open.bytes));
             count -= 1;

@@ -14,7 +14,7 @@ use crate::limits::{
     AUTHOR_CHARS_MAX, DELETE_DELAY, HISTORY_BYTES_MAX, HISTORY_BYTES_PER_TENANT_MAX, INCIDENT_NOTES_MAX,
     INCIDENTS_BYTES_MAX, NOTE_CHARS_MAX,
 };
-use basics::{ByteReader, Disk, ErrorClass, StateFormat, StateLayout, TenantName, Timestamp};
+use basics::{ByteReader, Clock, Disk, ErrorClass, StateFormat, StateLayout, TenantName, Timestamp};
 use findings::TrackedIncident;
 use model::CollectorId;
 use parking_lot::Mutex;
@@ -22,7 +22,7 @@ use service::ApiError;
 use service::tenant_file::{Entry, TenantFile, one_line};
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 /// An incident, with the collector that sends its notifications.
 #[derive(Debug, Clone, PartialEq)]
@@ -98,12 +98,27 @@ pub struct Incidents {
     pub(crate) history: Arc<TenantFile<IncidentRecord>>,
     /// The newest state of the tenants whose incidents cannot be saved. It is what receivers are told, so it is shown too.
     unsaved: Mutex<BTreeMap<TenantName, Arc<Vec<StoredIncident>>>>,
+    expiry_clock: OnceLock<Arc<dyn Clock>>,
 }
 
 impl Incidents {
     pub(crate) fn open(disk: Arc<dyn Disk>, dir: &Path) -> Incidents {
         let tracked = Arc::new(TenantFile::open(disk.clone(), dir));
-        Incidents { tracked, history: Arc::new(TenantFile::open(disk, dir)), unsaved: Mutex::default() }
+        Incidents {
+            tracked,
+            history: Arc::new(TenantFile::open(disk, dir)),
+            unsaved: Mutex::default(),
+            expiry_clock: OnceLock::new(),
+        }
+    }
+
+    /// Lets the history expire by this clock instead of the wall clock.
+    pub fn expire_by(&self, clock: Arc<dyn Clock>) {
+        self.expiry_clock.get_or_init(|| clock);
+    }
+
+    fn expiry_time(&self, now: Timestamp) -> Timestamp {
+        self.expiry_clock.get().map_or(now, |clock| clock.now())
     }
 
     /// The tracked incidents of a tenant. If their file is damaged, which was logged, only those since the start.
@@ -252,7 +267,7 @@ impl Incidents {
         if is_complete {
             history::close_abandoned(&mut wanted, &tracked, now);
         }
-        history::expire(&mut wanted, &tracked, self.history_bytes_max(), now);
+        history::expire(&mut wanted, &tracked, self.history_bytes_max(), self.expiry_time(now));
         if history::is_current(&saved, &tracked) && wanted == *saved {
             return Ok(());
         }
@@ -295,7 +310,7 @@ impl Incidents {
             let tracked = self.for_tenant(tenant);
             history::follow(records, &tracked, now);
             alter(records)?;
-            history::expire(records, &tracked, self.history_bytes_max(), now);
+            history::expire(records, &tracked, self.history_bytes_max(), self.expiry_time(now));
             Ok(())
         })
     }

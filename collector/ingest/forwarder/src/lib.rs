@@ -99,6 +99,8 @@ pub struct ForwardResources<'a> {
     pub dir: &'a Path,
     /// The clock.
     pub clock: Arc<dyn Clock>,
+    /// The clock by which refused requests expire.
+    pub expiry_clock: Arc<dyn Clock>,
 }
 
 /// Forwards one signal to one destination.
@@ -107,6 +109,7 @@ pub struct Forwarder {
     destination: Arc<Destination>,
     tenants: Vec<TenantName>,
     clock: Arc<dyn Clock>,
+    expiry_clock: Arc<dyn Clock>,
     reader: LogReader,
     cursor: PositionFile,
     refused: RefusedStore,
@@ -133,7 +136,7 @@ impl Forwarder {
         destination: Arc<Destination>,
         tenants: Vec<TenantName>,
     ) -> Forwarder {
-        let ForwardResources { disk, dir, clock } = resources;
+        let ForwardResources { disk, dir, clock, expiry_clock } = resources;
         let signal = ingest.signal();
         let name = format!("{}-{}", destination.name(), signal.name());
         let (cursor, position) = PositionFile::open(disk.clone(), &dir.join(&name), ingest.log().kept());
@@ -148,7 +151,8 @@ impl Forwarder {
             is_retry_wanted: AtomicBool::new(false),
         });
         let retried = VecDeque::new();
-        let mut forwarder = Forwarder { ingest, destination, tenants, clock, reader, cursor, refused, retried, route };
+        let mut forwarder =
+            Forwarder { ingest, destination, tenants, clock, expiry_clock, reader, cursor, refused, retried, route };
         forwarder.note_kept();
         // Otherwise a crash before the first request is sent would make the next start skip it.
         forwarder.save();
@@ -331,7 +335,7 @@ impl Forwarder {
             }
         }
         tokio::task::block_in_place(|| {
-            self.refused.expire(self.clock.now());
+            self.refused.expire(self.expiry_clock.now());
             self.note_kept();
         });
         true
@@ -385,7 +389,7 @@ impl Forwarder {
     fn note(&mut self) {
         self.note_lag();
         let expired = self.refused.expired();
-        self.refused.expire(self.clock.now());
+        self.refused.expire(self.expiry_clock.now());
         if self.refused.expired() != expired {
             self.note_kept();
         }

@@ -6,22 +6,27 @@
 //! - all due heads are frozen before any seal starts, so a store that waits for its turn already slows its senders;
 //! - the thread runs one seal at a time, which bounds the memory for seals (docs/decisions/0015).
 //!
-//! Start at [`Maintenance::run_round`]; [`SealPolicy::is_due`] decides when to seal.
+//! Start at [`Maintenance::run_round`]; [`SealPolicy::is_due`] decides when to seal. [`Retention`] says how long data is kept, and
+//! [`Expiry`] as of which time.
 
+mod expiry;
 mod merger;
+mod retention;
 mod sealing;
 mod stores;
 
+pub use expiry::{ExpiringStore, Expiry, HeldData, HoldReason, OverdueData};
 pub use merger::Merger;
+pub use retention::{ConfiguredRetention, Retention};
 pub use sealing::SealPolicy;
 pub use stores::{MaintainedMetrics, MaintainedStore};
 
-use basics::{Clock, error_chain};
+use basics::{Clock, Timestamp, error_chain};
 use engine::retention::RetentionSettings;
 use engine::{ExpiryReport, PartId, SealReport, StoreError};
-use pipeline::LogConsumer;
+use pipeline::{LogConsumer, Telemetry};
 use sealing::HeadHistory;
-use service::StopFlag;
+use service::{StopFlag, timers};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -37,6 +42,8 @@ const EXPIRY_INTERVAL: Duration = Duration::from_secs(60);
 /// A store and the rules for maintaining it.
 #[derive(Clone)]
 pub struct StorePlan {
+    /// What it stores.
+    pub signal: Telemetry,
     /// The store.
     pub store: Arc<dyn MaintainedStore>,
     /// Its position in the write-ahead log.
@@ -50,6 +57,9 @@ pub struct StorePlan {
 /// The body of the thread.
 pub struct Maintenance {
     stores: Vec<StoreSchedule>,
+    expiry: Arc<Expiry>,
+    clock: Arc<dyn Clock>,
+    expire_at: Duration,
 }
 
 /// What is due for one store, and when.
@@ -61,15 +71,18 @@ struct StoreSchedule {
     released: Option<u64>,
     release_at: Duration,
     seal_at: Duration,
-    expire_at: Duration,
     /// Parts whose damaged index was logged.
     logged_indexes: BTreeSet<PartId>,
 }
 
 impl Maintenance {
-    /// Creates the maintenance of these stores.
-    pub fn new(plans: &[StorePlan], clock: &Arc<dyn Clock>) -> Maintenance {
-        Maintenance { stores: plans.iter().map(|plan| StoreSchedule::new(plan.clone(), clock.clone())).collect() }
+    /// Creates the maintenance of these stores. Merges remove no expired records before its first round.
+    pub fn new(plans: &[StorePlan], clock: &Arc<dyn Clock>, expiry: Arc<Expiry>) -> Maintenance {
+        for plan in plans {
+            plan.store.lifecycle().split_as_of(Timestamp::MIN);
+        }
+        let stores = plans.iter().map(|plan| StoreSchedule::new(plan.clone(), clock.clone())).collect();
+        Maintenance { stores, expiry, clock: clock.clone(), expire_at: Duration::ZERO }
     }
 
     /// Maintains the stores on the calling thread, until `stop` is set.
@@ -78,6 +91,7 @@ impl Maintenance {
             self.run_round(stop);
         }
         self.seal_unlogged();
+        self.expiry.end();
     }
 
     /// The pause before the next round. It ends early when a head is expected to be full: a flood adds a fifth of a head in 100 ms.
@@ -88,6 +102,7 @@ impl Maintenance {
 
     /// Does what is due for each store.
     pub fn run_round(&mut self, stop: &StopFlag) {
+        self.expire_if_due();
         for turn in 0..self.stores.len() {
             if stop.is_set() {
                 return;
@@ -97,6 +112,20 @@ impl Maintenance {
                 store.freeze_if_due();
             }
             self.stores[turn].seal_if_frozen();
+        }
+    }
+
+    fn expire_if_due(&mut self) {
+        self.expiry.maintain();
+        let now = self.clock.monotonic();
+        let is_confirmed = self.expiry.take_confirmation();
+        if now < self.expire_at && !is_confirmed {
+            return;
+        }
+        self.expire_at = now + timers::scaled(EXPIRY_INTERVAL);
+        self.expiry.log_new_holds();
+        for schedule in &self.stores {
+            schedule.expire(self.expiry.time_for(schedule.plan.signal));
         }
     }
 
@@ -130,7 +159,6 @@ impl StoreSchedule {
             released: None,
             release_at: Duration::ZERO,
             seal_at: Duration::ZERO,
-            expire_at: Duration::ZERO,
             logged_indexes: BTreeSet::new(),
         }
     }
@@ -149,10 +177,6 @@ impl StoreSchedule {
         let is_unreleased = self.released != Some(self.plan.store.lifecycle().sealed());
         if is_unreleased && now >= self.release_at && !self.plan.store.is_replaying() {
             self.release();
-        }
-        if now >= self.expire_at {
-            self.expire_at = now + EXPIRY_INTERVAL;
-            self.expire();
         }
         self.plan.store.run_own_tasks();
     }
@@ -241,8 +265,10 @@ impl StoreSchedule {
         }
     }
 
-    fn expire(&self) {
-        match self.plan.store.lifecycle().expire(self.plan.retention, self.clock.now()) {
+    fn expire(&self, time: Timestamp) {
+        let parts = self.plan.store.lifecycle();
+        parts.split_as_of(time);
+        match parts.expire(self.plan.retention, time) {
             Ok(ExpiryReport { aged: 0, surplus: 0, .. }) => {}
             Ok(ExpiryReport { aged, surplus, records, file_bytes, waiting }) => {
                 let signal = self.plan.store.name();

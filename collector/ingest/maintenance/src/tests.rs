@@ -116,12 +116,15 @@ fn store_plan(store: Arc<dyn MaintainedStore>, clock: &Arc<HeldClock>, sealing: 
     let wal = wal::open(Arc::new(FaultyDisk::new(1)), settings, 7).unwrap().wal;
     let log = LogConsumer::new(Arc::new(TelemetryLog::new(wal, clock.clone())), Telemetry::Logs);
     let retention = RetentionSettings { keep: Duration::from_secs(DAYS_KEPT * 86_400), bytes_max: None };
-    StorePlan { store, log, sealing, retention }
+    StorePlan { signal: Telemetry::Logs, store, log, sealing, retention }
 }
 
 fn start_threads(plans: &[StorePlan], clock: &Arc<HeldClock>) -> (Maintenance, Merger) {
     let clock: Arc<dyn Clock> = clock.clone();
-    (Maintenance::new(plans, &clock), Merger::new(plans, &clock))
+    let disk = Arc::new(FaultyDisk::new(1));
+    let retention = Retention::read(&*disk, Path::new("/"), &std::collections::BTreeMap::new(), clock.now()).unwrap();
+    let expiry = Arc::new(Expiry::open(disk, "/".into(), clock.clone(), retention, Vec::new()));
+    (Maintenance::new(plans, &clock, expiry), Merger::new(plans, &clock))
 }
 
 /// Seals every head that has a record.

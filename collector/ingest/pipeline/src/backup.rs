@@ -31,6 +31,10 @@ pub const BACKUPS_DIR: &str = "backups";
 pub const WAL_DIR: &str = "wal";
 /// The file that says that the data directory has published to a bucket, which may hold evicted parts.
 pub const PUBLISHED_FILE: &str = "published";
+/// The file in which the data directory remembers its retention.
+pub const RETENTION_FILE: &str = "retention";
+/// The file with the time by which data expires.
+const EXPIRY_CLOCK_FILE: &str = "expiry-clock";
 const TENANTS_FILE: &str = "tenants";
 /// What people have saved through the API, which owns these files.
 const API_FILES: [&str; 8] =
@@ -209,7 +213,8 @@ impl DataBackup {
             file_bytes: copies.iter().map(|copy| copy.file_bytes).sum(),
         };
         // Copied after the parts, so that the tenants of all parts are included.
-        for name in [TENANTS_FILE, PUBLISHED_FILE, COLLECTOR_ID_FILE].into_iter().chain(API_FILES) {
+        let state_files = [TENANTS_FILE, PUBLISHED_FILE, COLLECTOR_ID_FILE, RETENTION_FILE, EXPIRY_CLOCK_FILE];
+        for name in state_files.into_iter().chain(API_FILES) {
             copy_when_there(&**disk, &data_dir.join(name), &dir.join(name))?;
         }
         disk.sync_dir(dir).map_err(BackupError::disk("sync", dir))?;
@@ -229,7 +234,7 @@ pub fn seal_metrics(fleet: &LiveSeries, history: &MetricStore) -> Result<Option<
     Ok(history.seal()?.or(before))
 }
 
-/// Copies a small file that is only ever replaced whole.
+/// Copies a small state file.
 fn copy_when_there(disk: &dyn Disk, from: &Path, to: &Path) -> Result<(), BackupError> {
     let source = match disk.open(from, OpenMode::Read) {
         Ok(source) => source,

@@ -54,7 +54,7 @@ mod written_series;
 
 pub use admission::Ingest;
 pub use backup::{
-    BACKUPS_DIR, BackedUp, BackupError, BackupTarget, DataBackup, MetricBackupSource, PUBLISHED_FILE,
+    BACKUPS_DIR, BackedUp, BackupError, BackupTarget, DataBackup, MetricBackupSource, PUBLISHED_FILE, RETENTION_FILE,
     RecordBackupSource, WAL_DIR, seal_metrics,
 };
 pub use collector_id::{open_collector_id, read_collector_id, write_collector_id};

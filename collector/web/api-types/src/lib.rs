@@ -21,6 +21,7 @@ pub mod delete;
 pub mod endpoints;
 pub mod environments;
 pub mod exceptions;
+pub mod expiry;
 pub mod fields;
 pub mod findings;
 pub mod gate;

@@ -10,6 +10,7 @@ mod bridges;
 mod collectors;
 mod environments;
 mod exceptions;
+mod expiry;
 mod federation;
 mod findings;
 mod gate;

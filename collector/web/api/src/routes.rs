@@ -8,8 +8,8 @@ use crate::collectors::{self, KnownCollectors};
 use crate::names::{self, NameIndexes};
 use crate::saved_views::store::ViewStore;
 use crate::{
-    backup, bridges, environments, exceptions, federation, findings, gate, incident_history, incidents, infrastructure,
-    ingestion, journey, records, runtime, saved_views, services, statements, traces,
+    backup, bridges, environments, exceptions, expiry, federation, findings, gate, incident_history, incidents,
+    infrastructure, ingestion, journey, records, runtime, saved_views, services, statements, traces,
 };
 use alerts::{AlertReceivers, RuleRegistry};
 use api_core::state::{QueryState, Routes};
@@ -22,6 +22,7 @@ use grafana_apis::GrafanaState;
 use http::{Request, Response};
 use http_body_util::BodyExt;
 use incident::IncidentFile;
+use maintenance::Expiry;
 use mcp::McpState;
 use model::Signal;
 use pipeline::DataBackup;
@@ -39,6 +40,8 @@ pub struct ApiState {
     pub query: QueryState,
     /// Makes backups.
     pub backup: Arc<DataBackup>,
+    /// Holds back expiry, and confirms it.
+    pub expiry: Arc<Expiry>,
     /// Rules, alerts and silences.
     pub rules: Arc<RuleRegistry>,
     /// The receivers of alerts.
@@ -73,6 +76,7 @@ macro_rules! substates {
 substates! {
     query: QueryState,
     backup: Arc<DataBackup>,
+    expiry: Arc<Expiry>,
     rules: Arc<RuleRegistry>,
     alert_receivers: AlertReceivers,
     views: Arc<ViewStore>,
@@ -201,6 +205,7 @@ fn stateful_table() -> Routes<ApiState> {
     saved_views::declare(&mut routes);
     dashboard_api::declare(&mut routes);
     backup::declare(&mut routes);
+    expiry::declare(&mut routes);
     collectors::declare(&mut routes);
     routes
 }

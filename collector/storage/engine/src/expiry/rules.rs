@@ -96,6 +96,11 @@ impl TenantRetention<'_> {
         self.keeps().fold(self.default, Duration::max)
     }
 
+    /// The shortest retention that a record may have.
+    pub fn shortest(&self) -> Duration {
+        self.keeps().fold(self.default, Duration::min)
+    }
+
     /// True when all records have one retention.
     pub(crate) fn is_uniform(&self) -> bool {
         self.keeps().all(|keep| keep == self.default)

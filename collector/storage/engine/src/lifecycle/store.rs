@@ -61,7 +61,7 @@ use remote::RemoteSlot;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, AtomicI64};
 use std::sync::{Arc, OnceLock};
 
 pub(crate) const PARTS_DIR: &str = "parts";
@@ -75,6 +75,8 @@ pub struct Store<K: PartKind> {
     /// Charged for the buffers of seals and merges.
     budget: Option<MemoryBudget>,
     retention: OnceLock<RetentionRules>,
+    /// See [`Store::split_as_of`].
+    split_time_max: AtomicI64,
     /// Splits and merges take turns, so that a backlog of one does not hold up the other.
     was_split_last: AtomicBool,
     has_seal_failed: AtomicBool,
@@ -184,6 +186,7 @@ impl<K: PartKind> Store<K> {
             on_disk: None,
             budget: None,
             retention: OnceLock::new(),
+            split_time_max: AtomicI64::new(Timestamp::MAX.0),
             was_split_last: AtomicBool::new(false),
             has_seal_failed: AtomicBool::new(false),
             manifest_repair: None,

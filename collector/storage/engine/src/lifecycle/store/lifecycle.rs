@@ -20,6 +20,8 @@ pub trait Lifecycle: Sync {
     fn merge(&self, now: Timestamp, is_stopped: &dyn Fn() -> bool) -> Result<MergeOutcome, StoreError>;
     /// See [`Store::retain_by`].
     fn retain_by(&self, rules: RetentionRules);
+    /// See [`Store::split_as_of`].
+    fn split_as_of(&self, time: Timestamp);
     /// See [`Store::expire`].
     fn expire(&self, settings: RetentionSettings, now: Timestamp) -> Result<ExpiryReport, StoreError>;
     /// See [`Store::remove_parts`].
@@ -75,6 +77,10 @@ impl<K: PartKind + 'static> Lifecycle for Store<K> {
 
     fn retain_by(&self, rules: RetentionRules) {
         Store::retain_by(self, rules);
+    }
+
+    fn split_as_of(&self, time: Timestamp) {
+        Store::split_as_of(self, time);
     }
 
     fn expire(&self, settings: RetentionSettings, now: Timestamp) -> Result<ExpiryReport, StoreError> {

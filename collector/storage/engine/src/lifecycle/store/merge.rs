@@ -110,7 +110,7 @@ impl<K: PartKind> Store<K> {
         if !self.estimate_expiries(is_stopped) {
             return Ok(MergeOutcome::Stopped);
         }
-        let slices = self.expiry_slices(now);
+        let slices = self.expiry_slices(self.split_time(now));
         let pick = |parts: &[MergeCandidate]| {
             let parts =
                 parts.iter().map(|part| MergeCandidate { expiry_slice: slices.get(&part.id).copied(), ..*part });
@@ -129,7 +129,7 @@ impl<K: PartKind> Store<K> {
 
     /// Removes expired records if any are due, and remembers whether it did.
     fn split_expired(&self, now: Timestamp, is_stopped: &dyn Fn() -> bool) -> Option<Result<MergeOutcome, StoreError>> {
-        let outcome = self.remove_expired(now, is_stopped).transpose();
+        let outcome = self.remove_expired(self.split_time(now), is_stopped).transpose();
         self.was_split_last.store(outcome.is_some(), Ordering::Relaxed);
         outcome
     }

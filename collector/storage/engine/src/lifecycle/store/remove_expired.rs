@@ -10,11 +10,22 @@ use crate::lifecycle::merge_plan::{Merge, MergeReason};
 use crate::lifecycle::retention::RetainedPart;
 use basics::Timestamp;
 use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
 
 impl<K: PartKind> Store<K> {
     /// Sets the rules, once. Without them no part is split, and only the retention given to [`Store::expire`] counts.
     pub fn retain_by(&self, rules: RetentionRules) {
         assert!(self.retention.set(rules).is_ok(), "a store gets its rules once");
+    }
+
+    /// Lets merges remove only the records that have expired at `time`, whatever later time they are given.
+    pub fn split_as_of(&self, time: Timestamp) {
+        self.split_time_max.store(time.0, Ordering::Relaxed);
+    }
+
+    /// The time as of which a merge at `now` removes expired records.
+    pub(super) fn split_time(&self, now: Timestamp) -> Timestamp {
+        now.min(Timestamp(self.split_time_max.load(Ordering::Relaxed)))
     }
 
     /// Estimates when the records of each new part expire. False when the caller asked to stop.
