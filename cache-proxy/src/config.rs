@@ -22,13 +22,14 @@ const WITHOUT_BACKEND: &str = "without cache.backend.url; configure persistence 
 pub struct CacheProxyConfig {
     /// A Redis or Valkey server to proxy to, instead of using the embedded cache.
     pub backend: BackendConfig,
-    /// Databases whose keys survive a restart, in every tenant: `[0]` for a job queue at redis://host:6380/0. Writes
-    /// reach the disk before they are acknowledged, and these keys are never evicted.
+    /// Databases whose keys survive a crash, in every tenant: `[0]` for a job queue at redis://host:6380/0. Writes
+    /// reach the disk before they are acknowledged, and these keys are never evicted. Without this key, the last setting
+    /// holds; `[]` ends it.
     #[schemars(length(max = 16))]
-    pub durable_databases: Vec<u8>,
-    /// Tenants whose keys all survive a restart, in every database.
+    pub durable_databases: Option<Vec<u8>>,
+    /// Tenants whose keys all survive a crash, in every database. Without this key, the last setting holds; `[]` ends it.
     #[schemars(length(max = 256))]
-    pub durable_tenants: Vec<String>,
+    pub durable_tenants: Option<Vec<String>>,
     /// The HTTP listener, which serves the API, health checks and metrics.
     pub http: HttpConfig,
     /// Memory limit for keys. It is part of memory.budget, at most half of it, and is used only as keys are added.
@@ -38,6 +39,8 @@ pub struct CacheProxyConfig {
     pub namespaces: Vec<NamespaceConfig>,
     /// The listener for Redis clients (RESP).
     pub resp: RespConfig,
+    /// Save the keys of the embedded cache at an orderly stop, and load them at the next start. Only durable keys survive a crash.
+    pub save_on_stop: bool,
     /// Limits for Lua scripts in the embedded cache.
     pub scripts: ScriptsConfig,
     /// Per-service access rules and limits. Services that are not listed are unrestricted.
@@ -124,8 +127,8 @@ impl ScriptsConfig {
 pub struct NamespaceConfig {
     /// The prefix before the colon: `session` for `session:7`.
     pub name: String,
-    /// Keep these keys across restarts. Writes reach the disk before they are acknowledged, and the keys are never
-    /// evicted.
+    /// Keep these keys across a crash. Writes reach the disk before they are acknowledged, and the keys are never
+    /// evicted. A namespace stays durable until it is listed without this.
     #[serde(default)]
     pub durable: bool,
     /// Enable the near cache: keep backend values in this process until the backend invalidates them.
@@ -184,12 +187,13 @@ impl Default for CacheProxyConfig {
     fn default() -> Self {
         CacheProxyConfig {
             backend: BackendConfig::default(),
-            durable_databases: Vec::new(),
-            durable_tenants: Vec::new(),
+            durable_databases: None,
+            durable_tenants: None,
             http: HttpConfig::default(),
             memory: MemorySize::Percent(10),
             namespaces: Vec::new(),
             resp: RespConfig::default(),
+            save_on_stop: true,
             scripts: ScriptsConfig::default(),
             services: Vec::new(),
             when_full: WhenFull::Evict,
@@ -268,15 +272,17 @@ impl CacheProxyConfig {
     fn check_durable(&self, check: &mut Check<'_>) {
         let databases = "cache.durable_databases";
         let tenants = "cache.durable_tenants";
-        for (key, count) in [(databases, self.durable_databases.len()), (tenants, self.durable_tenants.len())] {
+        let numbers = self.durable_databases.as_deref().unwrap_or_default();
+        let names = self.durable_tenants.as_deref().unwrap_or_default();
+        for (key, count) in [(databases, numbers.len()), (tenants, names.len())] {
             if count > 0 && self.backend.url.is_some() {
                 check.refuse(&[key], "durable keys require the embedded cache", WITHOUT_BACKEND);
             }
         }
-        for number in self.durable_databases.iter().filter(|number| usize::from(**number) >= DATABASES) {
+        for number in numbers.iter().filter(|number| usize::from(**number) >= DATABASES) {
             check.refuse(&[databases], format!("there is no database {number}"), "0 to 15");
         }
-        for name in self.durable_tenants.iter().filter(|name| name.parse::<TenantName>().is_err()) {
+        for name in names.iter().filter(|name| name.parse::<TenantName>().is_err()) {
             check.refuse(
                 &[tenants],
                 format!("{name:?} is not a valid tenant"),

@@ -8,13 +8,15 @@
 //! - a client gets a reply about a durable key only when all changes of its tenant up to then are on disk;
 //! - a change that the log refused failed with an error, and is logged before any later one.
 
-mod entry;
+pub(crate) mod entry;
 mod log;
+pub(crate) mod remembered;
 mod restore;
 
 use crate::error::CacheProxyError;
 use crate::limits::{CHECKPOINT_BYTES, DURABLE_LOG_BYTES, DURABLE_SEGMENT_BYTES, REWRITE_BYTES};
 use crate::tenants::{Tenant, Tenants, Turn};
+use cache_engine::Loading;
 use log::Log;
 pub(crate) use log::{SyncingEntry, is_durable};
 use service::{ProcessContext, Tasks, ThreadKind};
@@ -142,6 +144,25 @@ impl Durable {
             }
             if is_done {
                 return Some(bytes);
+            }
+        }
+    }
+
+    /// Logs the keys that were saved at the last stop and are durable in this run. `false` if the write failed.
+    pub(crate) async fn log_loaded(&self, tenant: &Tenant, loading: &mut Loading) -> bool {
+        loop {
+            let (is_done, syncing) = {
+                let mut turn = tenant.turn().await;
+                let is_done = turn.engine.log_loaded(loading, REWRITE_BYTES);
+                (is_done, self.write_all(&mut turn))
+            };
+            if let Some(syncing) = syncing
+                && !is_durable(syncing).await
+            {
+                return false;
+            }
+            if is_done {
+                return true;
             }
         }
     }

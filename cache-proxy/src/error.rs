@@ -33,6 +33,12 @@ pub enum CacheProxyError {
         /// The version of the entry.
         version: u8,
     },
+    /// The keys of the last stop cannot be read.
+    #[error("cannot load the saved cache keys; to start without them, delete cache/saved-keys in the data directory")]
+    SavedKeys(#[source] io::Error),
+    /// The file that says which keys are durable cannot be read.
+    #[error("cannot tell which cache keys are durable; delete the file, and start with the settings that name them")]
+    Remembered(#[source] basics::StateError),
     /// A thread cannot be started.
     #[error("cannot start the cache threads")]
     Thread(#[source] io::Error),
@@ -48,7 +54,8 @@ impl CacheProxyError {
             CacheProxyError::Tls(error) => error.class(),
             CacheProxyError::Log(error) => error.class(),
             CacheProxyError::LogVersion { .. } => ErrorClass::Corrupt,
-            CacheProxyError::Thread(_) => ErrorClass::Unavailable,
+            CacheProxyError::Remembered(error) => error.class(),
+            CacheProxyError::SavedKeys(_) | CacheProxyError::Thread(_) => ErrorClass::Unavailable,
         }
     }
 }

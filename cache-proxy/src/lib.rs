@@ -31,6 +31,7 @@ mod metrics;
 mod relay;
 mod request_reader;
 mod rules;
+mod saved_keys;
 mod stream;
 mod telemetry;
 mod tenants;
@@ -40,5 +41,6 @@ pub use error::CacheProxyError;
 pub use http_api::document as openapi_document;
 pub use lifecycle::{Addresses, CacheProxy, PreparedProxy};
 pub use metrics::Metric;
+pub use saved_keys::SAVED_KEYS_FILE;
 /// Copies the write-ahead log of this service while it runs, for a backup.
 pub use wal::copy as copy_wal;

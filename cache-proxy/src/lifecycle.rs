@@ -3,11 +3,13 @@
 use crate::cache::{self, Cache};
 use crate::config::{CacheProxyConfig, HTTP_KEY};
 use crate::dispatch::Workers;
+use crate::durable::remembered;
 use crate::error::CacheProxyError;
 use crate::http_api::app::HttpApp;
 use crate::http_api::{Api, app};
 use crate::listener::RespListener;
 use crate::maintenance::defragmentation::defragment;
+use crate::saved_keys::SavedKeys;
 use crate::{maintenance, metrics};
 use service::{
     AccessControl, BindRequest, DataLock, Listener, ListenerGroup, LocalService, MaintenanceLock, ProcessContext,
@@ -40,6 +42,8 @@ pub struct PreparedProxy {
     context: ProcessContext,
     lock: DataLock,
     maintenance: MaintenanceLock,
+    saved_keys: SavedKeys,
+    saves_on_stop: bool,
 }
 
 /// A running cache-proxy. It is ended by [`CacheProxy::stop`].
@@ -49,6 +53,8 @@ pub struct CacheProxy {
     cache: Arc<Cache>,
     threads: Tasks,
     addresses: Addresses,
+    /// `None` when a stop saves nothing.
+    saved_keys: Option<SavedKeys>,
     _lock: DataLock,
 }
 
@@ -70,11 +76,15 @@ impl CacheProxy {
         let maintenance = MaintenanceLock::open(&dir)?;
         let threads = Tasks::new();
         let no_backup = maintenance.hold();
+        let config = &remembered::complete(config, &*context.disk, &dir).map_err(CacheProxyError::Remembered)?;
         let cache = Cache::open(config, &context, &threads, resp.address().port())?;
         drop(no_backup);
+        let saved_keys = SavedKeys::new(context.disk.clone(), &dir);
+        saved_keys.load(&cache).await?;
+        let saves_on_stop = config.save_on_stop && cache.backend.is_none();
         cache::metrics::show(&context.registry, &cache);
         let workers = Workers::start(&threads, &cache, &context.registry)?;
-        Ok(PreparedProxy { http, resp, cache, workers, threads, context, lock, maintenance })
+        Ok(PreparedProxy { http, resp, cache, workers, threads, context, lock, maintenance, saved_keys, saves_on_stop })
     }
 
     /// Where it listens, with the real ports.
@@ -87,7 +97,7 @@ impl CacheProxy {
         std::future::pending().await
     }
 
-    /// Stops, and returns the names of tasks that missed the deadline.
+    /// Stops, and returns the names of tasks that missed the deadline. Saving the keys may take longer than that.
     pub async fn stop(self, deadline: Duration) -> Vec<&'static str> {
         let begun = std::time::Instant::now();
         let mut late = self.listeners.stop(deadline).await;
@@ -99,6 +109,9 @@ impl CacheProxy {
             durable.close();
         }
         late.extend(self.threads.join(deadline.saturating_sub(begun.elapsed())).await);
+        if let Some(saved_keys) = &self.saved_keys {
+            saved_keys.save(&self.cache).await;
+        }
         late
     }
 }
@@ -126,7 +139,19 @@ impl PreparedProxy {
     pub fn serve(self) -> CacheProxy {
         let addresses = self.addresses();
         let app = self.app();
-        let PreparedProxy { http, resp, cache, workers, threads, context, lock, maintenance } = self;
+        let PreparedProxy {
+            http,
+            resp,
+            cache,
+            workers,
+            threads,
+            context,
+            lock,
+            maintenance,
+            saved_keys,
+            saves_on_stop,
+        } = self;
+        saved_keys.forget();
         let ProcessContext { guard, auth, server, .. } = context;
         let front = Arc::new(AccessControl::new(guard, auth, Arc::new(app::access)));
         let listeners = ListenerGroup::new();
@@ -152,6 +177,13 @@ impl PreparedProxy {
             });
         }
         listeners.serve("listener of cache-proxy", http, server, front, app);
-        CacheProxy { listeners, cache, threads, addresses, _lock: lock }
+        CacheProxy {
+            listeners,
+            cache,
+            threads,
+            addresses,
+            saved_keys: saves_on_stop.then_some(saved_keys),
+            _lock: lock,
+        }
     }
 }

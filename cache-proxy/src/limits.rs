@@ -200,3 +200,5 @@ pub(crate) const SCAN_COUNT: usize = 250;
 pub(crate) const LISTED_KEYS_ENOUGH: usize = 200;
 /// Slow commands that are listed: the newest.
 pub(crate) const SLOW_COMMANDS_LISTED_MAX: usize = 50;
+/// How long a stop waits for the cache to be saved. It is meant for a disk that hangs; a supervisor usually kills sooner.
+pub(crate) const SAVE_TIMEOUT: Duration = Duration::from_secs(300);

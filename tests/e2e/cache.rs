@@ -16,6 +16,7 @@ mod observed;
 mod prefix;
 mod process;
 mod relay;
+mod saving;
 mod scripts;
 mod services;
 
@@ -25,13 +26,23 @@ use testkit::DEADLINE;
 use testkit::http_client::HttpConnection;
 use tests::environment::real_input_dir;
 
-/// Checks that Valkey starts with the given arguments.
+/// Checks that Valkey, started with the given arguments, keeps a job when it is full and across a restart.
 #[track_caller]
-pub(crate) fn check_valkey_takes(arguments: &[&str]) {
+pub(crate) fn check_valkey_keeps_jobs(arguments: &[&str]) {
+    let dir = tempfile::tempdir().unwrap();
+    let arguments = [arguments, &["--maxmemory", "4mb", "--dir", dir.path().to_str().unwrap()]].concat();
     let address = testkit::reserve_address().unwrap();
-    let _server = backend::RedisServer::valkey(address, arguments);
-    let told = process::RespClient::to(address).say("config get maxmemory-policy");
-    assert_eq!(told, "2", "a name and a value");
+    let server = backend::RedisServer::valkey(address, &arguments);
+    let mut client = process::RespClient::to(address);
+    assert_eq!(client.say("lpush celery job"), "1");
+    for number in 0..400 {
+        client.say(&format!("set page:{number} {} ex 1000", "x".repeat(30_000)));
+    }
+    client.send("shutdown");
+    client.hear_to_end();
+    drop(server);
+    let _server = backend::RedisServer::valkey(address, &arguments);
+    testkit::eventually("the job is back", || process::RespClient::to(address).say("lindex celery 0") == "job");
 }
 
 /// Runs a client against an embedded cache.

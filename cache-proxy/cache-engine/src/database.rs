@@ -10,6 +10,8 @@
 
 mod rewrite;
 
+pub(crate) use rewrite::CopiedKeys;
+
 use crate::changes::write_text;
 use crate::context::{Class, EngineContext};
 use crate::database_id::DatabaseId;

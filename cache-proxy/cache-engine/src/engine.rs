@@ -4,6 +4,7 @@ mod durable;
 mod effort;
 mod eviction;
 mod observers;
+mod saving;
 mod undo;
 mod wide;
 
@@ -11,6 +12,7 @@ pub use durable::{Replay, RestoreReport};
 pub use effort::LONG_EFFORT;
 pub use eviction::DiscardedValues;
 pub use observers::HotKey;
+pub use saving::Loading;
 
 use crate::call::{Call, Stop};
 use crate::caller::{Caller, ClientId};

@@ -17,8 +17,8 @@ pub(crate) struct DurableKeys {
 impl DurableKeys {
     /// `None` if no key is durable.
     pub(crate) fn from_config(config: &CacheProxyConfig) -> Option<DurableKeys> {
-        let databases = config.durable_databases.clone();
-        let tenants = config.durable_tenants.clone();
+        let databases = config.durable_databases.clone().unwrap_or_default();
+        let tenants = config.durable_tenants.clone().unwrap_or_default();
         let is_any = config.namespaces.iter().any(|namespace| namespace.durable) || databases.len() + tenants.len() > 0;
         is_any.then(|| DurableKeys { databases, tenants, is_stalled: Arc::default() })
     }

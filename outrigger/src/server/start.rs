@@ -3,7 +3,7 @@
 use super::credentials::Credentials;
 use super::data_version::{self, Downgrade};
 use super::services::{PreparedServices, ServiceSelection, Services};
-use super::start_text::{CollectorFacts, StartFacts, program_name};
+use super::start_text::{CollectorFacts, EmbeddedCacheFacts, StartFacts, program_name};
 use crate::config::{self, ConfigArgs, LoadedConfig, OutriggerConfig};
 use crate::failure::Failure;
 use crate::signals::Signals;
@@ -23,7 +23,7 @@ use std::time::{Duration, Instant};
 
 /// With a lower limit of open files, the process serves fewer connections than it could.
 const OPEN_FILES_WANTED: u64 = 4_096;
-/// How long stopping may take, telemetry included: a container engine kills after ten seconds.
+/// How long stopping may take, with telemetry but without saving the cache: a container engine kills after ten seconds.
 const STOP_DEADLINE: Duration = Duration::from_secs(8);
 /// The part of it for flushing telemetry, once before the listeners stop and once at the end.
 const FLUSH_DEADLINE: Duration = Duration::from_millis(500);
@@ -170,8 +170,10 @@ pub(crate) fn context(config: &OutriggerConfig, credentials: &Credentials, budge
 
 /// Stops the services that report to the collector, flushes their telemetry, then stops the collector.
 async fn stop(mut services: Services, telemetry: &Telemetry) {
-    let end = Instant::now() + STOP_DEADLINE - FLUSH_DEADLINE;
+    let begun = Instant::now();
     let mut late = services.stop_bridges(BRIDGES_DEADLINE).await;
+    // Saving a large cache takes longer than its deadline, and must not take the collector's time.
+    let end = Instant::now() + STOP_DEADLINE - FLUSH_DEADLINE - begun.elapsed().min(BRIDGES_DEADLINE);
     telemetry.flush(FLUSH_DEADLINE).await;
     late.extend(services.stop_collector(end.saturating_duration_since(Instant::now())).await);
     if late.is_empty() {
@@ -205,7 +207,7 @@ fn memory_budget_bytes(config: &OutriggerConfig) -> u64 {
     config.memory.budget.bytes(machine::memory_bytes())
 }
 
-/// Exits immediately on a second signal. Everything acknowledged is in the log either way.
+/// Exits immediately on a second signal. Only cache keys that are not durable are lost by that.
 async fn end_at_once(mut signals: Signals, shutdown: Shutdown) {
     tokio::select! {
         name = signals.next() => {
@@ -224,6 +226,7 @@ fn facts(loaded: &LoadedConfig, credentials: &Credentials, prepared: &PreparedSe
         syslog: collector.syslog_addresses(),
         scrape_files: config.collector.scrape.files.iter().map(|file| file.display().to_string()).collect(),
         storage_left_days: collector.storage_left_days(),
+        retention_notes: collector.retention_notes().to_vec(),
         wal_budget_bytes: config.collector.wal.budget.0,
         request_bytes_max: collector.request_bytes_max(),
         keeps_own_logs: config.telemetry.self_logs,
@@ -233,7 +236,11 @@ fn facts(loaded: &LoadedConfig, credentials: &Credentials, prepared: &PreparedSe
     let keys_bytes_max = config.cache.keys_bytes_max(memory_budget_bytes(config));
     StartFacts {
         collector,
-        embedded_cache: config.cache.backend.url.is_none().then_some((keys_bytes_max, config.cache.when_full)),
+        embedded_cache: config.cache.backend.url.is_none().then_some(EmbeddedCacheFacts {
+            keys_bytes_max,
+            when_full: config.cache.when_full,
+            saves_on_stop: config.cache.save_on_stop,
+        }),
         cache_proxy: prepared.cache_proxy.as_ref().map(cache_proxy::PreparedProxy::addresses),
         queue_bridge: prepared.queue_bridge.as_ref().map(queue_bridge::PreparedBridge::addresses),
         data_dir: readable(&config.data_dir),

@@ -16,8 +16,8 @@ pub(crate) struct StartFacts {
     /// Each of these three is set when its service runs.
     pub(crate) collector: Option<CollectorFacts>,
     pub(crate) cache_proxy: Option<cache_proxy::Addresses>,
-    /// The memory limit for keys, and what happens when it is reached; `None` with a backend.
-    pub(crate) embedded_cache: Option<(u64, cache_proxy::WhenFull)>,
+    /// `None` with a backend.
+    pub(crate) embedded_cache: Option<EmbeddedCacheFacts>,
     pub(crate) queue_bridge: Option<queue_bridge::Addresses>,
     /// As an absolute path.
     pub(crate) data_dir: String,
@@ -33,6 +33,14 @@ pub(crate) struct StartFacts {
     pub(crate) program: String,
 }
 
+/// Facts about the embedded cache for the start text.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct EmbeddedCacheFacts {
+    pub(crate) keys_bytes_max: u64,
+    pub(crate) when_full: cache_proxy::WhenFull,
+    pub(crate) saves_on_stop: bool,
+}
+
 /// Facts about the collector for the start text.
 #[derive(Debug, Clone)]
 pub(crate) struct CollectorFacts {
@@ -43,6 +51,8 @@ pub(crate) struct CollectorFacts {
     pub(crate) scrape_files: Vec<String>,
     /// Days until no more parts fit, at the rate of the last days; `None` when old parts expire by age first.
     pub(crate) storage_left_days: Option<f64>,
+    /// Which retention is remembered, and which data this start removes or holds back.
+    pub(crate) retention_notes: Vec<String>,
     pub(crate) wal_budget_bytes: u64,
     pub(crate) request_bytes_max: u64,
     /// Whether the log records of this process can be searched here.
@@ -58,11 +68,6 @@ type Row = (&'static str, String, &'static str);
 
 /// The record that the first command sends.
 const FIRST_RECORD: &str = r#"{"resourceLogs":[{"resource":{"attributes":[{"key":"service.name","value":{"stringValue":"shop"}}]},"scopeLogs":[{"logRecords":[{"severityText":"INFO","body":{"stringValue":"hello outrigger"}}]}]}]}"#;
-
-const LAST_LINE: &str = "
-Press Ctrl-C to stop. Acknowledged data is kept across restarts.
-
-";
 
 /// Says how to get a credential: the collector's token file holds only hashes, so there is no token to copy.
 const CREDENTIAL: &str = "
@@ -82,6 +87,12 @@ impl StartFacts {
         let table = Table::new(rows.iter().map(|(name, value, key)| [*name, value.as_str(), *key])).indent(2);
         let mut text = format!("Outrigger {version} is running.\n\n{table}");
         if let Some(collector) = &self.collector {
+            if !collector.retention_notes.is_empty() {
+                text.push('\n');
+            }
+            for note in &collector.retention_notes {
+                text.push_str(&format!("Retention: {note}.\n"));
+            }
             let addresses = &collector.addresses;
             match &collector.oidc {
                 None => text.push_str(&format!("\nOpen {} in a browser.\n", self.local_url(addresses.web))),
@@ -94,7 +105,7 @@ impl StartFacts {
                 }
             }
             if collector.oidc.is_some() && !self.has_tokens && !self.wants_certificates {
-                return text + ONLY_PEOPLE + LAST_LINE;
+                return text + ONLY_PEOPLE + &self.last_lines();
             }
             text.push_str("From another terminal, send your first log record and search for it:\n");
             text.push_str(&format!("  {}\n  {}\n", self.send_command(addresses), self.find_command(addresses)));
@@ -108,8 +119,28 @@ impl StartFacts {
             let web = self.local_url(addresses.web);
             text.push_str(&format!("\nPrometheus can scrape the metrics of all services at {web}/metrics/fleet\n"));
         }
-        text.push_str(LAST_LINE);
-        text
+        text + &self.last_lines()
+    }
+
+    /// Says how to stop, and what survives that.
+    fn last_lines(&self) -> String {
+        let mut text = "\nPress Ctrl-C to stop.".to_owned();
+        match (self.collector.is_some(), self.queue_bridge.is_some()) {
+            (true, true) => text.push_str(" Acknowledged telemetry and messages survive a stop or a crash."),
+            (true, false) => text.push_str(" Acknowledged telemetry survives a stop or a crash."),
+            (false, true) => text.push_str(" Acknowledged messages survive a stop or a crash."),
+            (false, false) => {}
+        }
+        if let Some(cache) = self.embedded_cache
+            && self.cache_proxy.is_some()
+        {
+            text.push_str(if cache.saves_on_stop {
+                "\nThe cache is saved at a stop; only its durable keys survive a crash."
+            } else {
+                "\nThe cache is not saved; only its durable keys survive a stop or a crash."
+            });
+        }
+        text + "\n\n"
     }
 
     fn rows(&self) -> Vec<Row> {
@@ -138,7 +169,7 @@ impl StartFacts {
         }
         rows.push(("data", self.data_dir.clone(), "data_dir"));
         rows.push(("memory", self.memory(), "memory.budget"));
-        if let Some((bytes, when_full)) = self.embedded_cache
+        if let Some(EmbeddedCacheFacts { keys_bytes_max: bytes, when_full, .. }) = self.embedded_cache
             && self.cache_proxy.is_some()
         {
             let when_full = match when_full {

@@ -1,4 +1,5 @@
-//! Copies the durable keys of a database into the log in short steps, between which commands change them.
+//! Copies the durable keys of a database into the log in short steps, between which commands change them. A stop copies the
+//! other keys in the same way.
 //!
 //! Always true: when the copy has ended, each durable key is complete in the records since its start. A key that is
 //! created meanwhile is logged whole anyway, and one that gets here in another way is noted by [`Database::copy_again`].
@@ -11,8 +12,17 @@ use crate::weight::Weigh;
 use crate::{journal, saved};
 use std::collections::BTreeSet;
 
+/// Which keys a copy takes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum CopiedKeys {
+    Durable,
+    /// No command runs during this copy.
+    NotDurable,
+}
+
 #[derive(Debug)]
 pub(super) struct Rewrite {
+    keys: CopiedKeys,
     /// Where the scan of keys continues; `None` after its end.
     cursor: Option<u64>,
     /// Keys that are yet to be copied.
@@ -22,8 +32,8 @@ pub(super) struct Rewrite {
 }
 
 impl Database {
-    pub(crate) fn begin_rewrite(&mut self) {
-        self.rewrite = Some(Rewrite { cursor: Some(0), wanted: BTreeSet::new(), begun: None });
+    pub(crate) fn begin_rewrite(&mut self, keys: CopiedKeys) {
+        self.rewrite = Some(Rewrite { keys, cursor: Some(0), wanted: BTreeSet::new(), begun: None });
     }
 
     pub(crate) fn end_rewrite(&mut self) {
@@ -50,10 +60,10 @@ impl Database {
             if let Some((key, cursor)) = rewrite.begun.take() {
                 rewrite.begun = self.copy_piece(ctx, &key, cursor, end).map(|cursor| (key, cursor));
             } else if let Some(key) = rewrite.wanted.pop_first() {
-                rewrite.begun = self.begin_copy(ctx, &key, end).then_some((key, 0));
+                rewrite.begun = self.begin_copy(ctx, &key, rewrite.keys, end).then_some((key, 0));
             } else if let Some(cursor) = rewrite.cursor {
                 let next = self.keys.scan(cursor, 1, &mut |key, _| {
-                    if ctx.is_durable(self.id, key) {
+                    if ctx.is_durable(self.id, key) == (rewrite.keys == CopiedKeys::Durable) {
                         rewrite.wanted.insert(key.into());
                     }
                 });
@@ -68,13 +78,17 @@ impl Database {
     }
 
     /// Logs a value whole if it fits into this step, else its outline. Tells whether pieces must follow.
-    fn begin_copy(&mut self, ctx: &mut EngineContext, key: &[u8], end: usize) -> bool {
+    fn begin_copy(&mut self, ctx: &mut EngineContext, key: &[u8], keys: CopiedKeys, end: usize) -> bool {
         let Some(entry) = self.keys.find(key).and_then(|index| self.keys.at_mut(index)) else { return false };
         let is_large = entry.weight() > end.saturating_sub(ctx.journal.redo.len());
         let Some(outline) = is_large.then(|| journal::begin_copy(&mut entry.value)).flatten() else {
             ctx.journal.log_put(self.id, key, &entry.value, entry.expires_at);
             return false;
         };
+        // An outline is skipped if its key exists, and the log may have an older value from when the key was durable.
+        if keys == CopiedKeys::NotDurable {
+            ctx.journal.log(&Record::Delete { key: (self.id, key) });
+        }
         let state = &saved::encode(&outline, entry.expires_at);
         ctx.journal.log(&Record::Outline { key: (self.id, key), elements: entry.value.size(), state });
         true

@@ -8,6 +8,7 @@
 use super::Engine;
 use crate::caller::Caller;
 use crate::caller::ClientId;
+use crate::database::CopiedKeys;
 use crate::database_id::DatabaseId;
 use crate::error::CommandError;
 use crate::journal::record::{Key, Record};
@@ -113,7 +114,7 @@ impl Engine {
     /// Starts to copy all durable keys into the records; see [`Engine::rewrite`].
     pub fn begin_rewrite(&mut self) {
         for database in &mut self.databases {
-            database.begin_rewrite();
+            database.begin_rewrite(CopiedKeys::Durable);
         }
     }
 

@@ -124,9 +124,10 @@ fn check_unchanged(cache: &Cache, turn: &Turn<'_>, database: usize, name: &str, 
         Some(_) if name.starts_with("maxmemory") => {
             Err(refusal(name, "it is set in the configuration file: cache.memory and cache.when_full"))
         }
-        Some(_) if matches!(name, "appendonly" | "save") => {
-            Err(refusal(name, "persistence is set in the configuration file: cache.durable_databases"))
-        }
+        Some(_) if matches!(name, "appendonly" | "save") => Err(refusal(
+            name,
+            "persistence is set in the configuration file: cache.save_on_stop and cache.durable_databases",
+        )),
         Some(_) => Err(refusal(name, "the embedded cache does not support changing this setting")),
     }
 }

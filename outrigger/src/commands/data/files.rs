@@ -3,6 +3,7 @@
 //! Start at [`list`].
 
 use crate::server::unfinished::UNFINISHED;
+use cache_proxy::SAVED_KEYS_FILE;
 use std::fs::{self, DirBuilder, File};
 use std::io;
 use std::os::unix::fs::DirBuilderExt;
@@ -32,14 +33,15 @@ pub(super) struct Entry {
     pub(super) may_link: bool,
 }
 
-/// Lists a service's directory as `folder`, each folder before its contents. The names in `except` are left out.
+/// Lists a service's directory as `folder`, each folder before its contents. The names in `except` are left out, and so are the
+/// keys that the cache saved at its stop, which would be stale after a restore.
 pub(super) fn list(dir: &Path, folder: &Path, except: &[&str]) -> io::Result<Vec<Entry>> {
     let mut entries = Vec::new();
     if folder != Path::new("") {
         entries.push(Entry { source: dir.to_owned(), name: folder.to_owned(), bytes: None, may_link: false });
     }
     for name in data_names(dir)? {
-        if except.contains(&name.as_str()) || name.starts_with(SESSIONS) {
+        if except.contains(&name.as_str()) || name.starts_with(SESSIONS) || name.starts_with(SAVED_KEYS_FILE) {
             continue;
         }
         add(dir.join(&name), folder.join(&name), &mut entries)?;

@@ -12,6 +12,7 @@ fn facts() -> StartFacts {
             web: "127.0.0.1:7070".parse().unwrap(),
         },
         storage_left_days: None,
+        retention_notes: Vec::new(),
         wal_budget_bytes: 4 * basics::GIB,
         request_bytes_max: 64 * basics::MIB,
         keeps_own_logs: true,
@@ -22,7 +23,11 @@ fn facts() -> StartFacts {
             resp: "127.0.0.1:6380".parse().unwrap(),
             http: "127.0.0.1:7071".parse().unwrap(),
         }),
-        embedded_cache: Some((2 * basics::GIB, cache_proxy::WhenFull::Evict)),
+        embedded_cache: Some(EmbeddedCacheFacts {
+            keys_bytes_max: 2 * basics::GIB,
+            when_full: cache_proxy::WhenFull::Evict,
+            saves_on_stop: true,
+        }),
         queue_bridge: Some(queue_bridge::Addresses { http: "127.0.0.1:7072".parse().unwrap() }),
         data_dir: "/home/kim/outrigger-data".to_owned(),
         configuration: "built-in defaults (no ./outrigger.yaml)".to_owned(),
@@ -64,7 +69,8 @@ Nothing to send yet? Run `target/release/outrigger demo` for sample data.
 
 Prometheus can scrape the metrics of all services at http://127.0.0.1:7070/metrics/fleet
 
-Press Ctrl-C to stop. Acknowledged data is kept across restarts.
+Press Ctrl-C to stop. Acknowledged telemetry and messages survive a stop or a crash.
+The cache is saved at a stop; only its durable keys survive a crash.
 
 "#
     );
