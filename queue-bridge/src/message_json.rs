@@ -16,6 +16,9 @@ use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
 use std::borrow::Borrow;
 
+/// The header of a message whose payload is compressed.
+pub(crate) const CONTENT_ENCODING: &str = "content-encoding";
+
 /// Writes an owned or borrowed message with the fields of [`MessageFields`].
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct MessageBody<M>(pub(crate) M);

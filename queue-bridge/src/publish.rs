@@ -6,7 +6,7 @@ use crate::body::{self, WholeBody};
 use crate::bounded_json::{List, Object};
 use crate::cloud_events::{self, BinaryEvent, PREFIX};
 use crate::limits::BODY_BYTES_MAX;
-use crate::message_json::is_json;
+use crate::message_json::{CONTENT_ENCODING, is_json};
 use crate::operations::{Routes, WRITE_ERRORS, on_topic};
 use crate::responses::{boxed, off_loop, unwritable};
 use crate::target::{MESSAGES, Target};
@@ -114,6 +114,7 @@ pub(crate) fn declare(routes: &mut Routes) {
         .header("outrigger-deliver-at", "The earliest delivery time, in RFC 3339 format.")
         .header("outrigger-ttl", "Time to live once the message is due, such as `1h`.")
         .header("outrigger-header-NAME", "Delivered with the message as the header NAME.")
+        .header("content-encoding", "Delivered with the message, whose payload stays compressed.")
         .header("traceparent", "Delivered with the message, like `tracestate` and `baggage`.")
         // Generated clients fail with more: openapi-python-client at `*/*`, and at a body that is a list or any value;
         // @hey-api/openapi-ts labels every message with the first type that ends in `json`.
@@ -247,6 +248,13 @@ fn message_from_event(event: BinaryEvent, headers: &HeaderMap) -> Result<NewMess
     for name in headers.keys().filter_map(|name| name.as_str().strip_prefix(HEADER_PREFIX)) {
         let text = header_text(headers, &format!("{HEADER_PREFIX}{name}"))?.unwrap_or_default();
         travelling.push((name.to_owned(), HeaderValue::Text(text)));
+    }
+    // The payload stays as it was sent, so its consumer has to know that it is compressed.
+    if let Some(coding) = header_text(headers, CONTENT_ENCODING)?
+        && !travelling.iter().any(|(name, _)| name == CONTENT_ENCODING)
+        && !coding.eq_ignore_ascii_case("identity")
+    {
+        travelling.push((CONTENT_ENCODING.to_owned(), HeaderValue::Text(coding)));
     }
     travelling.extend(attributes.into_iter().map(|(name, text)| {
         if TRACE_HEADERS.contains(&name.as_str()) {

@@ -10,6 +10,7 @@
 use crate::api_state::ApiState;
 use crate::cloud_events::{encoded, event_attributes, to_structured};
 use crate::limits::PULL_BYTES_MAX;
+use crate::message_json::CONTENT_ENCODING;
 use crate::metrics::PushCounts;
 use crate::outage::OutageDetector;
 use crate::responses::off_loop;
@@ -375,12 +376,17 @@ impl Push {
             if let (TRACE_PARENT, Some(trace)) = (sent.as_str(), &trace) {
                 text = trace.trace_parent();
             }
+            let is_coding = name == CONTENT_ENCODING;
             let is_of_event = name.get(..3).is_some_and(|start| start.eq_ignore_ascii_case("ce-"));
             // A header that HTTP cannot carry is omitted; the payload is what matters.
             if !is_of_event
                 && let Ok(name) = HeaderName::try_from(sent)
                 && let Ok(value) = HeaderValue::from_bytes(text.as_bytes())
             {
+                // A structured event is not compressed itself, only its data.
+                if is_coding && matches!(webhook.format, WebhookFormat::Binary) {
+                    request = request.header(header::CONTENT_ENCODING, value.clone());
+                }
                 request = request.header(name, value);
             }
         }

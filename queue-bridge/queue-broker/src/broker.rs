@@ -150,6 +150,11 @@ pub trait Broker: Send + Sync {
         Ok(())
     }
 
+    /// Tells whether a new queue would continue at a position that other consumers have reached in its topic.
+    async fn has_position(&self, _queue: &Queue) -> Result<bool, BackendError> {
+        Ok(false)
+    }
+
     /// Creates a queue with its dead letters, unless it exists.
     async fn create_queue(&self, queue: &Queue) -> Result<(), BackendError>;
 

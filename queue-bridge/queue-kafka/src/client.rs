@@ -132,6 +132,10 @@ impl Broker for Kafka {
         self.check_group(&self.installation().source(queue)).await
     }
 
+    async fn has_position(&self, queue: &Queue) -> Result<bool, BackendError> {
+        offsets::has_commits(self, queue).await
+    }
+
     async fn create_queue(&self, queue: &Queue) -> Result<(), BackendError> {
         self.restore_queue(queue).await?;
         basics::ignore_error(offsets::commit_beginning(self, queue).await, "the group has members, which commit");

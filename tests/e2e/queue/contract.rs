@@ -18,6 +18,7 @@ pub(super) const CONTRACT: &[Case] = cases![
     a_message_arrives_whole_and_is_settled_once,
     a_pull_settles_the_previous_batch_except_for_its_failures,
     a_binary_pull_returns_payloads_unchanged,
+    a_compressed_payload_arrives_with_its_encoding,
     the_first_subscription_gets_what_was_published_before_it,
     every_subscription_gets_every_message_that_its_filter_admits,
     a_waiting_pull_gets_a_message_when_it_is_published,
@@ -147,6 +148,29 @@ fn a_binary_pull_returns_payloads_unchanged(client: &Client) {
     received.sort();
     assert!(received == sent, "the payloads differ");
     client.expect_counts([0, 0, 0]);
+}
+
+fn a_compressed_payload_arrives_with_its_encoding(client: &Client) {
+    let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::default());
+    encoder.write_all(br#"{"order": 1017}"#).unwrap();
+    let compressed = encoder.finish().unwrap();
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let push = json!({ "push": { "url": format!("http://{}/", listener.local_addr().unwrap()) } });
+    client.subscribe(&json!({}));
+    client.call("PUT", "/subscriptions/hook", &push);
+    let headers = [("content-type", "application/json"), ("content-encoding", "gzip")];
+    assert_eq!(client.request("POST", "/messages", &headers, &compressed).status, 201);
+
+    let pulled = client.take_one();
+    assert_eq!(pulled["headers"]["content-encoding"], "gzip", "{pulled}");
+    assert_eq!(pulled["data_base64"], base64::Engine::encode(&base64::engine::general_purpose::STANDARD, &compressed));
+    let mut pushed = BufReader::new(listener.accept().unwrap().0);
+    let head: Vec<String> = (&mut pushed).lines().map(Result::unwrap).take_while(|line| !line.is_empty()).collect();
+    assert!(head.iter().any(|line| line == "content-encoding: gzip"), "{head:?}");
+    let mut body = vec![0; compressed.len()];
+    pushed.read_exact(&mut body).unwrap();
+    assert_eq!(body, compressed);
+    write!(pushed.get_mut(), "HTTP/1.1 204 -\r\nconnection: close\r\n\r\n").unwrap();
 }
 
 fn the_first_subscription_gets_what_was_published_before_it(client: &Client) {

@@ -182,11 +182,6 @@ impl BrokerBackend {
         if !matches!(start, TopicPosition::Earliest | TopicPosition::Latest) {
             self.check_position(start)?;
         }
-        if start != TopicPosition::Earliest && settings.consumer.source.is_some() && self.kind() == BackendKind::Kafka {
-            let message = "a named group continues at its offsets, and `start` could skip its messages; omit `start`, and \
-                           seek the subscription afterwards";
-            return Err(QueueError::Invalid(message.to_owned()).into());
-        }
         let name = names::queue(subscription);
         if let Some(other) = self.catalogue.read().subscriptions.get(&name) {
             let subscription = &other.id.subscription;
@@ -221,6 +216,7 @@ impl BrokerBackend {
         self.check_source_is_free(&queue)?;
         self.broker.plan_queue(&mut queue).await?;
         self.broker.check_takeover(&queue).await?;
+        self.check_start(&queue, start).await?;
         self.ensure_topic(subscription.tenant, subscription.topic).await?;
         let subscription = Subscription { id: subscription.to_id(), queue, settings };
         self.broker.create_queue(&subscription.queue).await?;
@@ -229,6 +225,22 @@ impl BrokerBackend {
             self.broker.seek(&subscription.queue, start).await?;
         }
         Ok(subscription)
+    }
+
+    /// Fails if `start` would move a group that a new subscription takes over, whether by `group` or by its default name.
+    async fn check_start(&self, queue: &Queue, start: TopicPosition) -> Result<(), BackendError> {
+        if start == TopicPosition::Earliest || !self.kind().supports(Capability::Seeking) {
+            return Ok(());
+        }
+        if queue.source.is_none() && !self.broker.has_position(queue).await? {
+            return Ok(());
+        }
+        let group = self.shared.installation.source(queue);
+        let message = format!(
+            "the group {group} continues at its offsets, and `start` could skip its messages; omit `start`, and seek the \
+             subscription afterwards"
+        );
+        Err(QueueError::Invalid(message).into())
     }
 
     /// Fails unless the broker can move a subscription there.

@@ -98,6 +98,15 @@ fn read_committed<C: ConsumerContext + 'static>(
     Ok(positions)
 }
 
+/// Tells whether a queue's group has committed an offset for any partition of the published topic.
+pub(super) async fn has_commits(kafka: &Kafka, queue: &Queue) -> Result<bool, BackendError> {
+    let watermarks = kafka.topics.watermarks(queue.topic.iter().cloned().collect()).await?;
+    let owned = kafka.clients.consumer(&kafka.installation().source(queue), kafka.clients.reporter.clone())?;
+    let consumer = Arc::clone(&owned);
+    let positions = committed(&kafka.clients, &consumer, watermarks.into_keys().collect()).await?;
+    Ok(positions.iter().any(|(_, progress)| progress.next().is_some()))
+}
+
 /// Commits the beginning of each partition for which a new queue's group has no offset. Without an offset, nothing would show
 /// that retention has removed messages before the first pull.
 pub(super) async fn commit_beginning(kafka: &Kafka, queue: &Queue) -> Result<(), BackendError> {

@@ -39,6 +39,7 @@ fn pika_and_spring_share_topics_on_rabbitmq() {
 fn confluent_kafka_and_spring_share_topics_on_kafka() {
     let broker_cases: &[Case] = cases![
         compressed_records_are_read,
+        a_start_cannot_skip_the_backlog_of_a_group_with_the_default_name,
         aborted_records_are_neither_delivered_nor_left_in_the_depth,
         a_binary_key_orders_its_records,
         a_cloud_event_follows_the_kafka_binding,
@@ -78,6 +79,25 @@ fn check_http_to_native(client: &Client, program: Program) {
     let consumer = program.start(client, &json!({ "group": "shipping", "consume": 2 }));
     client.publish_batch(orders().into_iter());
     expect_orders(&consumer.finish());
+}
+
+/// The native group happens to have the name that a subscription gets by default.
+fn a_start_cannot_skip_the_backlog_of_a_group_with_the_default_name(client: &Client) {
+    client.call("PUT", "", &json!({}));
+    let group = format!("{}.billing", client.topic);
+    let consumer = Program::Python.start(client, &json!({ "group": group, "consume": 1 }));
+    client.publish_batch(numbered(0..1).into_iter());
+    assert_eq!(payloads(&consumer.finish()), ["0"]);
+    client.publish_batch(numbered(1..4).into_iter());
+    for start in ["latest", "2100-01-01T00:00:00Z"] {
+        let body = json!({ "start": start }).to_string();
+        let response = client.request("PUT", "/subscriptions/billing", &[], body.as_bytes());
+        assert!(response.status == 400 && response.text().contains(&group), "{}", response.text());
+    }
+    client.subscribe(&json!({}));
+    expect_in_order(client, 1..4);
+    let response = client.request("PUT", "/subscriptions/fresh", &[], br#"{"start": "latest"}"#);
+    assert_eq!(response.json().unwrap()["depth"], 0, "a new group may start anywhere");
 }
 
 /// Spring declares the topic. On RabbitMQ its queue is a classic one, with a dead letter exchange.
