@@ -1,11 +1,8 @@
 # Collector, cache-proxy and queue-bridge, each in a container, Valkey behind the cache-proxy, RabbitMQ behind the queue-bridge, and
-# Grafana with dashboards for all of them and for the fleet. Everything they need is in this folder and in two files that one command
-# makes: a token, and its hash.
+# Grafana with dashboards for all of them and for the fleet. Everything they need is in this folder, and in the tokens that one command
+# makes: one for each role.
 #
-#     mkdir -m 700 secrets && mkdir secrets/hashes
-#     outrigger token new fleet --scope ingest,query,alerts,admin,cache,queue --tenant default,_self \
-#       > secrets/fleet.token 2> secrets/hashes/tokens.yaml
-#     chmod -R a+rX secrets/*   # the containers run as other users; the mode of `secrets` keeps the files private
+#     outrigger token init secrets --add-to secrets/hashes/tokens.yaml
 #     docker compose up --build
 #
 # That builds the image from source. With the image of a release, run these instead of the last line:
@@ -25,13 +22,13 @@
 #
 #     export COMPOSE_PROFILES=host SCRAPE_FILE=scrape-host.yaml HOST_NAME=$(hostname)
 #
-# The web UI is at http://127.0.0.1:7070 and asks for the token once. Grafana is at http://127.0.0.1:3000, and its dashboards are in the
-# folder Outrigger. Senders present the token:
+# The web UI is at http://127.0.0.1:7070 and asks once for the token in secrets/admin.token. Grafana is at http://127.0.0.1:3000, and its
+# dashboards are in the folder Outrigger. Applications present their own token, which can send telemetry and use the cache and the queue:
 #
 #     export OTEL_EXPORTER_OTLP_ENDPOINT=http://127.0.0.1:4318
-#     export OTEL_EXPORTER_OTLP_HEADERS="authorization=Bearer%20$(cat secrets/fleet.token)"
+#     export OTEL_EXPORTER_OTLP_HEADERS="authorization=Bearer%20$(cat secrets/app.token)"
 #
-# A single shared token is only for trying it out. Otherwise give each caller its own, with only the scopes it needs.
+# Give agents and proxies secrets/agent.token, which can only send. Only the token of `admin` can delete telemetry or dashboards.
 # An edit of secrets/hashes/tokens.yaml, docker/ingestion-rules.yaml, docker/scrape.yaml or docker/dashboards/ takes effect within
 # seconds, and one of the other files in docker/ after `docker compose restart`.
 # Ports are opened on the loopback of this machine only. Before opening others, read docs/operations/security.md on TLS.
@@ -129,6 +126,7 @@ services:
     security_opt: ["no-new-privileges:true"]
 
   # One address for the cache of every service. Its callers' tokens have the scope `cache`.
+  # Valkey holds the keys. The volume keeps them if you remove `cache.backend` to use the embedded cache.
   cache-proxy:
     <<: *outrigger
     depends_on: [collector, valkey]
@@ -138,13 +136,13 @@ services:
     ports:
       - "127.0.0.1:6380:6380"
       - "127.0.0.1:7071:7071"
-    tmpfs: ["/var/lib/outrigger/data:uid=10001"]
     volumes:
+      - cache-data:/var/lib/outrigger
       - ./docker:/etc/outrigger:ro
       - ./secrets/hashes:/run/secrets/hashes:ro
     secrets:
       # Used by the cache-proxy to report to the collector.
-      - source: token
+      - source: bridge-token
         target: token
     healthcheck:
       test: [CMD, outrigger, ready, --url, "http://127.0.0.1:7071"]
@@ -152,15 +150,18 @@ services:
       timeout: 5s
       start_period: 30s
 
-  # The keys behind the cache-proxy. Only the proxy may reach it, so it has no published port and no password. When it is full it
-  # removes keys that are seldom used, and a restart empties it, so it is no place for job queues. For those, give the cache-proxy a
-  # volume, and `cache.durable_databases` instead of `cache.backend`.
+  # The keys behind the cache-proxy. Only the proxy may reach it, so it has no published port and no password. It logs each change
+  # to its volume, so a stop loses nothing, and a crash at most two seconds. When it is full, it evicts only keys with a TTL and
+  # refuses other writes, so it never drops a queued job.
   valkey:
     image: valkey/valkey:9.1
-    command: [valkey-server, --protected-mode, "no", --save, "", --maxmemory, 256mb, --maxmemory-policy, allkeys-lfu]
+    command: [valkey-server, --protected-mode, "no", --appendonly, "yes", --maxmemory, 256mb, --maxmemory-policy, volatile-lfu]
     restart: unless-stopped
+    stop_grace_period: 60s
     mem_limit: 512m
     logging: *logging
+    volumes:
+      - valkey-data:/data
     user: "999:999"
     read_only: true
     cap_drop: [ALL]
@@ -190,7 +191,7 @@ services:
       - ./secrets/hashes:/run/secrets/hashes:ro
     secrets:
       # Used by the queue-bridge to report to the collector.
-      - source: token
+      - source: bridge-token
         target: token
     healthcheck:
       test: [CMD, outrigger, ready, --url, "http://127.0.0.1:7072"]
@@ -260,9 +261,11 @@ services:
     ports:
       - "127.0.0.1:3000:3000"
     environment:
-      # Any user of this machine may view dashboards and run queries. The user `admin` has the token as password.
+      # Any user of this machine may view dashboards and run queries, but save nothing. Grafana's user `admin` has the contents of
+      # secrets/grafana.token as password.
       GF_AUTH_ANONYMOUS_ENABLED: "true"
-      GF_AUTH_ANONYMOUS_ORG_ROLE: Editor
+      GF_AUTH_ANONYMOUS_ORG_ROLE: Viewer
+      GF_USERS_VIEWERS_CAN_EDIT: "true"
       GF_SECURITY_ADMIN_PASSWORD__FILE: /run/secrets/token
       GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /etc/outrigger/dashboards/services.json
     volumes:
@@ -270,7 +273,7 @@ services:
       - ./dashboards:/etc/outrigger/dashboards:ro
       - grafana-data:/var/lib/grafana
     secrets:
-      - source: token
+      - source: grafana-token
         target: token
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
@@ -278,11 +281,14 @@ services:
 volumes:
   outrigger-data:
   clickhouse-data:
+  cache-data:
+  valkey-data:
   rabbitmq-data:
   kafka-data:
   grafana-data:
 
 secrets:
-  # The token itself, for clients that present it.
-  token:
-    file: ./secrets/fleet.token
+  bridge-token:
+    file: ./secrets/bridge.token
+  grafana-token:
+    file: ./secrets/grafana.token

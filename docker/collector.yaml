@@ -28,4 +28,4 @@ collector:
   #     client_id: outrigger
   #     client_secret_file: PATH_OF_THE_SECRET
   #     public_url: https://outrigger.example
-  #     roles: [{ groups: [on-call], scopes: [query, alerts, cache, queue] }]
+  #     roles: [{ groups: [on-call], scopes: [query, edit, alerts, cache, queue] }]

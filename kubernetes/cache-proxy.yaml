@@ -1,6 +1,6 @@
 # Generated from packaging/chart by `cargo xtask release manifests`. To change it in this repository, edit the chart.
-# One address for the cache of every service. With the embedded cache run one replica; in front of a Redis or Valkey
-# (`cache.backend` in config/cache-proxy.yaml) as many as you like.
+# One address for the cache of every service. With the embedded cache run one replica, which saves its keys on its volume when it stops.
+# In front of a Redis or Valkey (`cache.backend` in config/cache-proxy.yaml), replace the volume with an emptyDir, and run as many as you like.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -8,15 +8,15 @@ metadata:
   labels: { app.kubernetes.io/name: cache-proxy, app.kubernetes.io/part-of: outrigger }
 spec:
   replicas: 1
-  # The default, written out: a server-side apply can replace it with Recreate only if it has set these fields itself.
-  strategy: { type: RollingUpdate, rollingUpdate: { maxSurge: 25%, maxUnavailable: 25% } }
+  # Two processes cannot share one volume.
+  strategy: { type: Recreate }
   selector:
     matchLabels: { app.kubernetes.io/name: cache-proxy }
   template:
     metadata:
       labels: { app.kubernetes.io/name: cache-proxy, app.kubernetes.io/part-of: outrigger }
     spec:
-      # The drain on SIGTERM has its own deadline, which is shorter.
+      # The drain on SIGTERM takes seconds, and saving the embedded cache a few more for each GiB.
       terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
       securityContext:
@@ -65,13 +65,24 @@ spec:
             - { name: config, mountPath: /etc/outrigger, readOnly: true }
             - { name: tokens, mountPath: /run/secrets, readOnly: true }
       volumes:
-        # Durable keys (`cache.durable_databases`) need a PersistentVolumeClaim here, and the strategy Recreate.
         - name: data
-          emptyDir: {}
+          persistentVolumeClaim: { claimName: cache-data }
         - name: config
           configMap: { name: outrigger-config }
         - name: tokens
           secret: { secretName: outrigger-tokens }
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: cache-data
+  labels: { app.kubernetes.io/name: cache-proxy, app.kubernetes.io/part-of: outrigger }
+  # `helm uninstall` keeps the data.
+  annotations: { helm.sh/resource-policy: keep }
+spec:
+  accessModes: [ReadWriteOnce]
+  resources:
+    requests: { storage: 2Gi }
 ---
 apiVersion: v1
 kind: Service

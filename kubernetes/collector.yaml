@@ -14,7 +14,7 @@ spec:
     metadata:
       labels: { app.kubernetes.io/name: collector, app.kubernetes.io/part-of: outrigger }
     spec:
-      # The drain on SIGTERM has its own deadline, which is shorter.
+      # The drain on SIGTERM takes seconds, and saving the embedded cache a few more for each GiB.
       terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
       securityContext:

@@ -17,14 +17,14 @@ configMapGenerator:
       - config/collector.yaml
       - config/cache-proxy.yaml
       - config/queue-bridge.yaml
-# Made by `outrigger token new`; they are not in the repository.
+# Made by `outrigger token init`; they are not in the repository.
 secretGenerator:
   - name: outrigger-tokens
     # With a fixed name, a change restarts no pod. The program reads both files again.
     options: { disableNameSuffixHash: true }
     files:
       - secrets/tokens.yaml
-      - secrets/token
+      - token=secrets/bridge.token
 images:
   # Where you have pushed the image. Its tag is the version, unless you add `newTag`.
   - name: outrigger

@@ -71,9 +71,7 @@ impl Service<Request<Body>> for ReadOnly {
     fn call(&mut self, request: Request<Body>) -> Self::Future {
         let method = request.method();
         let path = request.uri().path();
-        // Views and dashboards are the only things that the scope `query` may change.
-        let is_saved_page = path == "/api/v1/views" || path.starts_with("/api/v1/dashboards");
-        let is_query = matches!(access::web(method, path), Access::Needs(Scope::Query)) && !is_saved_page;
+        let is_query = matches!(access::web(method, path), Access::Needs(Scope::Query));
         if !is_query && !matches!(*method, Method::GET | Method::HEAD) {
             let refusal = access::error_page(StatusCode::FORBIDDEN, ErrorClass::Forbidden, REFUSAL);
             return Box::pin(std::future::ready(Ok(refusal)));

@@ -33,5 +33,6 @@ pub(crate) mod slo;
 pub(crate) mod statements;
 pub(crate) mod test_notification;
 pub(crate) mod token;
+pub(crate) mod token_init;
 pub(crate) mod trace;
 pub(crate) mod traces;

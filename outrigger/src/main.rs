@@ -109,6 +109,7 @@ fn run(line: CommandLine) -> Result<(), Failure> {
         Some(Command::Data(DataCommand::Adopt(args))) => in_a_runtime(commands::data::adopt(args)),
         Some(Command::Data(DataCommand::Fetch(args))) => in_a_runtime(commands::data::fetch(args)),
         Some(Command::Token(TokenCommand::New(args))) => commands::token::run(args),
+        Some(Command::Token(TokenCommand::Init(args))) => commands::token_init::run(&args),
         Some(Command::Completions { shell }) => {
             let mut text = Vec::new();
             clap_complete::generate(shell, &mut CommandLine::command(), "outrigger", &mut text);

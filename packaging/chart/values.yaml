@@ -10,8 +10,9 @@ image:
   pullSecrets: []
 
 tokens:
-  # A secret that you create. Its key `tokens.yaml` has the hashes that `outrigger token new` prints. Its key `token` has the token with
-  # which the cache-proxy and the queue-bridge report to the collector. All its keys are files in /run/secrets.
+  # A secret that you create from the files of `outrigger token init`. Its key `tokens.yaml` has the hashes. Its key `token` has
+  # bridge.token, with which the cache-proxy and the queue-bridge report to the collector, and its key `agents-token` has agent.token.
+  # All its keys are files in /run/secrets, so leave the other tokens out of it.
   existingSecret: outrigger-tokens
 
 # Each service below also takes `env`, `podAnnotations`, `nodeSelector`, `tolerations` and `serviceAccountName`, as a pod does.
@@ -53,8 +54,9 @@ cache:
   resources:
     requests: { cpu: 500m, memory: 512Mi }
     limits: { memory: 1Gi }
-  # A `size` gives it a volume, which config.cache.durable_databases needs.
-  storage: {}
+  # The volume on which the embedded cache is saved at a stop, and keeps its durable keys. With a backend there is none.
+  # With `size: null`, each new pod starts empty.
+  storage: { size: 2Gi }
   config: {}
 
 queue:
@@ -82,8 +84,8 @@ agents:
   namespace: outrigger-agents
   createNamespace: true
   image: { repository: otel/opentelemetry-collector-k8s, tag: "0.164.0", pullSecrets: [] }
-  # A secret in their namespace, with the key `token`. Without it, Helm copies the key `agents-token` of tokens.existingSecret,
-  # or else its key `token`. Tools that only render the chart, such as Argo CD, cannot copy it.
+  # A secret in their namespace, with the key `token`. Without it, Helm copies the key `agents-token` of tokens.existingSecret.
+  # Tools that only render the chart, such as Argo CD, cannot copy it.
   existingSecret: ""
   # How often metrics are read.
   interval: 20s

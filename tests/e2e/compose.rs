@@ -97,7 +97,7 @@ fn service_config(service: &Value) -> String {
     fs::read_to_string(Path::new(from).join(name)).unwrap()
 }
 
-/// Runs in `dir` the commands with which docker-compose.yml begins, and returns the token that they make.
+/// Runs in `dir` the commands with which docker-compose.yml begins, and returns the token of `admin`.
 pub(crate) fn make_secrets(dir: &Path) -> String {
     let text = file("docker-compose.yml");
     let commands = text.lines().filter_map(|line| line.strip_prefix("#     "));
@@ -105,7 +105,7 @@ pub(crate) fn make_secrets(dir: &Path) -> String {
     let script = format!("umask 077\noutrigger() {{ \"$0\" \"$@\"; }}\n{}", script.join("\n"));
     let made = Command::new("sh").args(["-ec", &script]).arg(binary_path()).current_dir(dir).output().unwrap();
     assert!(made.status.success(), "{made:?}");
-    fs::read_to_string(dir.join("secrets/fleet.token")).unwrap().trim().to_owned()
+    fs::read_to_string(dir.join("secrets/admin.token")).unwrap().trim().to_owned()
 }
 
 /// Fails unless the program knows these arguments.
@@ -138,13 +138,13 @@ mod suite_compose {
         make_secrets(dir.path());
         let secrets = dir.path().join("secrets");
         let mode = |name: &str| fs::metadata(secrets.join(name)).unwrap().permissions().mode() & 0o777;
-        assert_eq!([".", "hashes", "hashes/tokens.yaml", "fleet.token"].map(mode), [0o700, 0o755, 0o644, 0o644]);
+        assert_eq!([".", "hashes", "hashes/tokens.yaml", "bridge.token"].map(mode), [0o700, 0o755, 0o644, 0o644]);
 
         let compose = compose();
         for name in ["collector", "cache-proxy", "queue-bridge"] {
             let service = &compose["services"][name];
             let command = texts(&service["command"]);
-            let config = service_config(service).replace("/run/secrets/token", "/run/secrets/fleet.token");
+            let config = service_config(service).replace("/run/secrets/token", "/run/secrets/bridge.token");
             let config = config.replace("/run/secrets", &secrets.display().to_string());
             let config = config.replace("/var/lib/outrigger", &dir.path().display().to_string());
             let config = config.replace("/etc/outrigger", &repository().join("docker").display().to_string());
@@ -272,7 +272,8 @@ mod suite_compose {
         assert!(compose["services"]["cache-proxy"]["depends_on"].to_string().contains(name));
         let command = texts(&service["command"]);
         assert_eq!(command[0], "valkey-server");
-        crate::cache::check_valkey_takes(&command[1..]);
+        assert_eq!(texts(&service["volumes"]), ["valkey-data:/data:rw"], "the image starts the server in /data");
+        crate::cache::check_valkey_keeps_jobs(&command[1..]);
     }
 
     /// The configurations of both containers are run, with the broker that the tests have.
@@ -294,7 +295,7 @@ mod suite_compose {
         let config = service_config(bridge).replace("@rabbitmq:5672/", &format!("@127.0.0.1:{}/", broker.port));
         let token = make_secrets(dir.path());
         let secrets = dir.path().join("secrets");
-        let config = config.replace("/run/secrets/token", "/run/secrets/fleet.token");
+        let config = config.replace("/run/secrets/token", "/run/secrets/bridge.token");
         let mut config = yaml(&config.replace("/run/secrets", secrets.to_str().unwrap()));
         // Each replica gets a new, empty directory.
         config["data_dir"] = Value::Null;
@@ -372,13 +373,28 @@ mod suite_compose {
                 }
             }
         }
-        for (name, secret) in compose["secrets"].as_object().unwrap() {
-            let made = secret["file"].as_str().and_then(|path| path.split_once("/secrets/")).unwrap().1;
-            assert!(
-                file("docker-compose.yml").contains(&format!("> secrets/{made}")),
-                "nobody makes the secret {name}"
-            );
+    }
+
+    #[test]
+    fn no_container_gets_a_token_that_can_delete() {
+        let dir = tempfile::tempdir().unwrap();
+        make_secrets(dir.path());
+        let hashes = fs::read_to_string(dir.path().join("secrets/hashes/tokens.yaml")).unwrap();
+        let compose = compose();
+        let mut given = BTreeMap::new();
+        for (name, service) in compose["services"].as_object().unwrap() {
+            for secret in service["secrets"].as_array().into_iter().flatten() {
+                let path = compose["secrets"][secret["source"].as_str().unwrap()]["file"].as_str().unwrap();
+                let (_, file) = path.split_once("/secrets/").unwrap();
+                assert!(dir.path().join("secrets").join(file).is_file(), "nobody makes {file}");
+                let entries = hashes.split("\ntokens:\n").skip(1).map(|entry| yaml(entry)[0].clone());
+                let mut entries = entries.filter(|entry| file.strip_suffix(".token") == entry["name"].as_str());
+                given.insert(name.as_str(), texts(&entries.next().unwrap()["scopes"]).join(","));
+            }
         }
+        let wanted = [("cache-proxy", "ingest"), ("grafana", "query"), ("queue-bridge", "ingest")];
+        assert_eq!(given, wanted.map(|(name, scopes)| (name, scopes.to_owned())).into());
+        assert_eq!(compose["services"]["grafana"]["environment"]["GF_AUTH_ANONYMOUS_ORG_ROLE"], "Viewer");
     }
 
     /// A mount of one file keeps the old file when an editor replaces it, and with it a revoked token.

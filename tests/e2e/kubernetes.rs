@@ -172,7 +172,11 @@ mod suite_kubernetes {
                 (&json!(replicas), &json!(strategy)),
                 "{values}"
             );
-            assert_eq!(count(&objects, "PersistentVolumeClaim"), claims, "{values}");
+            assert_eq!(
+                objects.iter().filter(|object| object["metadata"]["name"] == "queue-data").count(),
+                claims,
+                "{values}"
+            );
             assert_eq!(spec["template"]["spec"]["volumes"][0]["emptyDir"].is_object(), claims == 0, "{values}");
             assert_eq!(count(&objects, "PodDisruptionBudget"), usize::from(replicas > 1), "{values}");
             let config = &one(&objects, &["ConfigMap"], "outrigger-config")["data"]["queue-bridge.yaml"];
@@ -273,6 +277,47 @@ mod suite_kubernetes {
     }
 
     #[test]
+    fn the_embedded_cache_has_a_volume_and_a_proxy_has_none() {
+        for (values, has_volume) in [
+            ("cache.replicas=1", true),
+            ("cache.storage.size=null", false),
+            ("cache.replicas=3,cache.config.cache.backend.url=redis://valkey", false),
+        ] {
+            let objects = render(&["--set", "image.repository=outrigger", "--set", values]).unwrap();
+            let spec = &one(&objects, &["Deployment"], "cache-proxy")["spec"];
+            let claim = &spec["template"]["spec"]["volumes"][0]["persistentVolumeClaim"]["claimName"];
+            let is_created = objects.iter().any(|object| object["metadata"]["name"] == "cache-data");
+            assert_eq!(
+                [claim == "cache-data", is_created, spec["strategy"]["type"] == "Recreate"],
+                [has_volume; 3],
+                "{values}"
+            );
+        }
+    }
+
+    #[test]
+    fn the_log_agent_reads_the_applications_beside_outrigger() {
+        let values = "image.repository=o,agents.enabled=true,agents.namespace=shop,agents.createNamespace=false";
+        let objects = render(&["--namespace", "shop", "--set", values]).unwrap();
+        let config = yaml(one(&objects, &["ConfigMap"], "opentelemetry")["data"]["logs.yaml"].as_str().unwrap());
+        let excluded = texts(&config["receivers"]["file_log"]["exclude"]).join("|");
+        let is_read = |pod: &str, container: &str| {
+            let script = format!("case /var/log/pods/shop_{pod}_0f3a/{container}/0.log in {excluded}) exit 1;; esac");
+            Command::new("sh").args(["-c", &script]).status().unwrap().success()
+        };
+        assert!(is_read("payment-7d9f8b6c5-x2x4z", "app") && is_read("collector-of-fees-0", "app"));
+        for workload in
+            objects.iter().filter(|object| object["spec"]["template"].is_object() && object["kind"] != "Job")
+        {
+            let pod = format!("{}-0", workload["metadata"]["name"].as_str().unwrap());
+            assert!(
+                !is_read(&pod, workload["spec"]["template"]["spec"]["containers"][0]["name"].as_str().unwrap()),
+                "{pod}"
+            );
+        }
+    }
+
+    #[test]
     fn the_chart_refuses_values_that_cannot_work() {
         for (value, complaint) in [
             ("image.repository=", "set image.repository"),
@@ -291,7 +336,8 @@ mod suite_kubernetes {
             ("syslog.enabled=true", "syslog.allow"),
             ("syslog.enabled=true,syslog.allow={10.0.0.1}", "allow"),
             ("cache.replicas=2", "needs cache.config.cache.backend"),
-            ("cache.config.cache.durable_databases={1}", "set cache.storage.size"),
+            ("cache.storage.size=null,cache.config.cache.durable_databases={1}", "set cache.storage.size"),
+            ("cache.storage.size=null,cache.config.cache.namespaces[0].durable=true", "set cache.storage.size"),
         ] {
             let said = render(&["--set", "image.repository=outrigger", "--set", value]).expect_err(value);
             assert!(said.contains(complaint), "{value}: {said}");

@@ -158,7 +158,7 @@ mod suite_browser {
     fn a_token_is_typed_once_and_its_session_ends_with_it() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("tokens.yaml");
-        let reader = new_token("reader", "ingest,query", &["shop", "bank"]);
+        let reader = new_token("reader", "ingest,query,edit", &["shop", "bank"]);
         write_tokens(&file, &[&reader]);
         let mut plan = ProcessPlan::in_dir(dir.path());
         plan.more_yaml = format!("security: {{ token_file: \"{}\" }}\n", file.display());

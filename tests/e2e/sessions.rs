@@ -28,7 +28,7 @@ struct Setup {
 
 impl Setup {
     fn new(collector_yaml: &str) -> Setup {
-        Setup::with(new_token("kim", "ingest,query,admin,cache,queue", &["shop", "bank"]), collector_yaml)
+        Setup::with(new_token("kim", "ingest,query,edit,admin,cache,queue", &["shop", "bank"]), collector_yaml)
     }
 
     fn with(kim: Token, collector_yaml: &str) -> Setup {

@@ -1,5 +1,7 @@
 //! Tokens: who may send, who may ask, for whom; and how one is replaced while everything runs.
 
+mod roles;
+
 use crate::endings::start_ready;
 use std::fs;
 use std::io::{self, BufRead, BufReader};

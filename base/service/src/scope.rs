@@ -10,6 +10,8 @@ pub enum Scope {
     Ingest,
     /// Search and read telemetry.
     Query,
+    /// Change dashboards and saved views.
+    Edit,
     /// Publish to and consume from queues.
     Queue,
     /// Use the cache.
@@ -22,13 +24,15 @@ pub enum Scope {
 
 impl Scope {
     /// All scopes, in the order they are listed to people.
-    pub const ALL: [Scope; 6] = [Scope::Ingest, Scope::Query, Scope::Queue, Scope::Cache, Scope::Alerts, Scope::Admin];
+    pub const ALL: [Scope; 7] =
+        [Scope::Ingest, Scope::Query, Scope::Edit, Scope::Queue, Scope::Cache, Scope::Alerts, Scope::Admin];
 
     /// The scope as it is written in files.
     pub fn name(self) -> &'static str {
         match self {
             Scope::Ingest => "ingest",
             Scope::Query => "query",
+            Scope::Edit => "edit",
             Scope::Queue => "queue",
             Scope::Cache => "cache",
             Scope::Alerts => "alerts",
@@ -44,6 +48,7 @@ impl Scope {
             Scope::Cache => 8,
             Scope::Admin => 16,
             Scope::Alerts => 32,
+            Scope::Edit => 64,
         }
     }
 }
@@ -65,7 +70,7 @@ impl FromStr for Scope {
 
 /// A text that names no scope.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("unknown scope {0:?}: expected ingest, query, queue, cache, alerts or admin")]
+#[error("unknown scope {0:?}: expected ingest, query, edit, queue, cache, alerts or admin")]
 pub struct UnknownScope(pub String);
 
 /// A set of scopes.

@@ -40,8 +40,10 @@ fn every_operation_needs_the_scope_of_its_data() {
             _ if is_under(&["/api/v1/queues"]) => Access::Needs(Scope::Queue),
             // These delete records, or show data of all tenants.
             "/api/v1/logs/delete" | "/api/v1/spans/delete" | "/api/v1/backup" => Access::Needs(Scope::Admin),
-            "/api/v1/incidents/delete" => Access::Needs(Scope::Admin),
+            "/api/v1/incidents/delete" | "/api/v1/expiry" | "/api/v1/expiry/confirm" => Access::Needs(Scope::Admin),
             _ if path == "/api/v1/metrics/delete" || path.contains("/admin/") => Access::Needs(Scope::Admin),
+            "/api/v1/dashboards/show" | "/api/v1/dashboards/export" => Access::Needs(Scope::Query),
+            _ if is_under(&["/api/v1/dashboards/"]) => Access::Needs(Scope::Edit),
             // It saves nothing.
             "/api/v1/rules/saved/preview" => Access::Needs(Scope::Query),
             "/api/v1/alerts/test" | "/api/v1/slos/add" | "/api/v1/slos/remove" => Access::Needs(Scope::Alerts),
@@ -59,6 +61,8 @@ fn every_operation_needs_the_scope_of_its_data() {
         };
         let methods = operations.as_object().unwrap().keys().map(|method| method.to_uppercase().parse().unwrap());
         for method in methods.chain([Method::HEAD, Method::PATCH]) {
+            let is_changed_view = path == "/api/v1/views" && [Method::POST, Method::DELETE].contains(&method);
+            let want = if is_changed_view { Access::Needs(Scope::Edit) } else { want };
             assert_eq!(web(&method, &path.replace(['{', '}'], "")), want, "{method} {path}");
         }
     }

@@ -21,7 +21,7 @@ collector:
   #     client_id: outrigger
   #     client_secret_file: /run/secrets/oidc
   #     public_url: https://outrigger.example
-  #     roles: [{ groups: [on-call], scopes: [query, alerts, cache, queue] }]
+  #     roles: [{ groups: [on-call], scopes: [query, edit, alerts, cache, queue] }]
   # Removes secrets before anything is written; see docs/operations/masking.md.
   # mask:
   #   presets: [tokens, passwords, card_numbers, korean_resident_numbers]

@@ -16,7 +16,7 @@ pub(crate) struct NewTokenArgs {
     /// Name of the token, shown in logs; must be unique in the token file
     #[arg(default_value = "sender")]
     name: String,
-    /// Comma-separated scopes to grant: ingest, query, queue, cache, alerts, admin
+    /// Comma-separated scopes to grant: ingest, query, edit, queue, cache, alerts, admin
     #[arg(long = "scope", value_delimiter = ',', default_value = "ingest")]
     scopes: Vec<Scope>,
     /// Comma-separated tenants that the token may access; the first is the default, and '*' allows every tenant
@@ -43,7 +43,7 @@ pub(crate) fn run(args: NewTokenArgs) -> Result<(), Failure> {
 }
 
 /// The key `tokens` may repeat in a token file, so the existing entries stay as they were written.
-fn append(path: &Path, made: &NewToken) -> std::io::Result<()> {
+pub(super) fn append(path: &Path, made: &NewToken) -> std::io::Result<()> {
     let mut file = File::options().read(true).append(true).create(true).mode(0o644).open(path)?;
     let name_line = made.entry.lines().next();
     if std::io::read_to_string(&file)?.lines().any(|line| Some(line) == name_line) {
@@ -83,6 +83,8 @@ fn explanation(made: &NewToken) -> String {
 pub(crate) enum TokenCommand {
     /// Create a token; print it to standard output, and its token file entry to standard error
     New(NewTokenArgs),
+    /// Create a token for each role of an installation: admin, app, agent, bridge and grafana
+    Init(super::token_init::InitTokensArgs),
 }
 
 #[cfg(test)]

@@ -61,7 +61,7 @@ metadata:
   labels: {{ include "outrigger.labels" .name }}
   annotations: {{ merge (dict "checksum/config" (include "outrigger.config" . | sha256sum)) (.own.podAnnotations | default dict) | toJson }}
 spec:
-  # The drain on SIGTERM has its own deadline, which is shorter.
+  # The drain on SIGTERM takes seconds, and saving the embedded cache a few more for each GiB.
   terminationGracePeriodSeconds: 60
   {{- if and (include "outrigger.isScraping" .) (not .own.serviceAccountName) }}
   serviceAccountName: collector

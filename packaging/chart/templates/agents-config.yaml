@@ -14,7 +14,10 @@ metadata:
 {{- end }}
 {{- if not $agents.existingSecret }}
 {{- $tokens := (lookup "v1" "Secret" .Release.Namespace .Values.tokens.existingSecret).data | default dict }}
-{{- with get $tokens "agents-token" | default (get $tokens "token") }}
+{{- if and $tokens (not (get $tokens "agents-token")) }}
+{{- fail (printf "the agents need a token of their own: add the key agents-token to the secret %s, or set agents.existingSecret" .Values.tokens.existingSecret) }}
+{{- end }}
+{{- with get $tokens "agents-token" }}
 ---
 # A pod can read only the secrets of its own namespace, so the token is copied. A header must not end in a line break.
 apiVersion: v1

@@ -2,14 +2,18 @@
 {{- $own := .Values.cache }}
 {{- $service := dict "root" . "name" "cache-proxy" "own" $own "port" "http" "claim" "cache-data" }}
 {{- $cache := dig "config" "cache" dict $own }}
-{{- if and (gt (int $own.replicas) 1) (or (not $cache.backend) $own.storage.size) }}
-{{- fail "cache.replicas above 1 needs cache.config.cache.backend and no cache.storage, or each replica would have keys of its own" }}
+{{- $hasBackend := dig "backend" "url" "" $cache }}
+{{- $hasVolume := and $own.storage.size (not $hasBackend) }}
+{{- if and (gt (int $own.replicas) 1) (not $hasBackend) }}
+{{- fail "cache.replicas above 1 needs cache.config.cache.backend, or each replica would have keys of its own" }}
 {{- end }}
-{{- if and $cache.durable_databases (not $own.storage.size) }}
-{{- fail "cache.config.cache.durable_databases needs a volume; set cache.storage.size" }}
+{{- $isDurable := or $cache.durable_databases $cache.durable_tenants }}
+{{- range $cache.namespaces }}{{ $isDurable = or $isDurable .durable }}{{ end }}
+{{- if and $isDurable (not $own.storage.size) }}
+{{- fail "durable cache keys need a volume; set cache.storage.size" }}
 {{- end -}}
-# One address for the cache of every service. With the embedded cache run one replica; in front of a Redis or Valkey
-# (`cache.backend` in config/cache-proxy.yaml) as many as you like.
+# One address for the cache of every service. With the embedded cache run one replica, which saves its keys on its volume when it stops.
+# In front of a Redis or Valkey (`cache.backend` in config/cache-proxy.yaml), replace the volume with an emptyDir, and run as many as you like.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -17,7 +21,7 @@ metadata:
   labels: {{ include "outrigger.labels" "cache-proxy" }}
 spec:
   replicas: {{ $own.replicas }}
-  {{- if $own.storage.size }}
+  {{- if $hasVolume }}
   # Two processes cannot share one volume.
   strategy: { type: Recreate }
   {{- else }}
@@ -38,16 +42,15 @@ spec:
             - { name: http, containerPort: 7071 }
           {{- include "outrigger.container" $service | nindent 10 }}
       volumes:
-        {{- if $own.storage.size }}
+        {{- if $hasVolume }}
         - name: data
           persistentVolumeClaim: { claimName: cache-data }
         {{- else }}
-        # Durable keys (`cache.durable_databases`) need a PersistentVolumeClaim here, and the strategy Recreate.
         - name: data
           emptyDir: {}
         {{- end }}
         {{- include "outrigger.volumes" . | nindent 8 }}
-{{- if $own.storage.size }}
+{{- if $hasVolume }}
 ---
 {{ include "outrigger.claim" $service }}
 {{- end }}

@@ -109,7 +109,7 @@ def apply_all(cluster):
     """Follows docs/operations/kubernetes.md, and returns the folders that were applied."""
     root = shutil.copytree(MANIFESTS, cluster.folder / "kubernetes", ignore=shutil.ignore_patterns("secrets"))
     (root / "secrets").mkdir()
-    for name in ["token", "tokens.yaml"]:
+    for name in ["bridge.token", "tokens.yaml"]:
         (root / "secrets" / name).write_text("test")
     folders = [root, *(root / "agents" / agent for agent in AGENTS)]
     for folder in folders:
@@ -199,7 +199,7 @@ def check_components(cluster, root):
     assert bridge["spec"]["replicas"] == 2 and bridge["spec"]["strategy"]["type"] == "RollingUpdate" and "emptyDir" in volumes["data"], bridge
     assert "QUEUE_BACKEND_URL" in objects["ConfigMap", "outrigger", volumes["config"]["configMap"]["name"]]["data"]["queue-bridge.yaml"]
     assert [len(rule["ports"]) for rule in objects["NetworkPolicy", "outrigger", "bridges"]["spec"]["ingress"]] == [2, 1]
-    assert "PersistentVolumeClaim" not in cluster.kubectl("kustomize", root)
+    assert "queue-data" not in cluster.kubectl("kustomize", root)
     check_pod(cluster, bridge, objects)
     cluster.kubectl("diff", "--kustomize", root)
 
@@ -270,6 +270,11 @@ def check_chart(cluster, program, outrigger):
     before = list_objects(cluster, "statefulsets")
     helm("upgrade", *release, "--reuse-values", "--set=collector.config.collector.retension=1d", succeeds=False)
     assert list_objects(cluster, "statefulsets") == before and "retension" not in kubectl("get", "configmap/outrigger-config", "--output=json")
+
+    # The agents never get the token of another role.
+    kubectl("create", "secret", "generic", "one-token", "--from-literal=token=all")
+    helm("upgrade", *release, "--reuse-values", "--set=agents.enabled=true,agents.namespace=unused,tokens.existingSecret=one-token", succeeds=False)
+    assert ("Secret", "unused", "outrigger-token") not in list_objects(cluster, "secrets")
 
     for values, count in [("full.yaml", 6), ("least.yaml", 1)]:
         helm("upgrade", *release, f"--values={Path(__file__).parent / values}", same_storage)

@@ -56,13 +56,14 @@ class Installation:
 
     def install(self, cluster, helm, outrigger, folder):
         """Follows docs/operations/kubernetes.md."""
-        made = subprocess.run([outrigger, "token", "new", "fleet", "--scope", "ingest,query,alerts,admin"], capture_output=True, text=True, check=True)
-        self.token = made.stdout.strip()
+        tokens = folder / f"{self.vocabulary}-secrets"
+        subprocess.run([outrigger, "token", "init", tokens], stdout=subprocess.DEVNULL, check=True)
+        self.token = (tokens / "admin.token").read_text()
         (folder / f"{self.vocabulary}.token").write_text(self.token)
         metadata = {"name": self.namespace, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}
         cluster.request("POST", "/api/v1/namespaces", {"metadata": metadata})
-        # The token keeps its line break, as it does with the --from-file of the chart's notes.
-        secret = {"metadata": {"name": "outrigger-tokens"}, "stringData": {"token": made.stdout, "tokens.yaml": made.stderr}}
+        files = {"tokens.yaml": "tokens.yaml", "token": "bridge.token", "agents-token": "agent.token"}
+        secret = {"metadata": {"name": "outrigger-tokens"}, "stringData": {key: (tokens / name).read_text() for key, name in files.items()}}
         cluster.request("POST", f"/api/v1/namespaces/{self.namespace}/secrets", secret)
         create_volume(cluster, self.namespace, "data-collector-0", folder / self.vocabulary)
         grpc, http, web = ({"listen": f"{self.address}:{port}"} for port in [4317, 4318, 7070])

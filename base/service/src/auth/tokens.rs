@@ -84,6 +84,8 @@ pub enum ScopeWord {
     Ingest,
     /// Search and read telemetry.
     Query,
+    /// Change dashboards and saved views.
+    Edit,
     /// Publish to and consume from queues.
     Queue,
     /// Use the cache.
@@ -100,6 +102,7 @@ impl ScopeWord {
         match self {
             ScopeWord::Ingest => Scope::Ingest,
             ScopeWord::Query => Scope::Query,
+            ScopeWord::Edit => Scope::Edit,
             ScopeWord::Queue => Scope::Queue,
             ScopeWord::Cache => Scope::Cache,
             ScopeWord::Alerts => Scope::Alerts,

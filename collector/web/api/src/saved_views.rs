@@ -76,14 +76,14 @@ where
         .body::<Saved>()
         .json::<ViewList<'_>>(200, "All views, including this one.")
         .errors(&[400, 404, 413, 500, 503]);
-    routes.add(operation, save);
+    routes.add(operation.needs(Scope::Edit), save);
 
     let operation = Operation::delete(PATH, "Deletes a view")
         .named("views", "delete_view")
         .query::<Named>()
         .json::<ViewList<'_>>(200, "The remaining views.")
         .errors(&[400, 404, 500, 503]);
-    routes.add(operation, delete);
+    routes.add(operation.needs(Scope::Edit), delete);
 }
 
 async fn list(
@@ -100,7 +100,7 @@ async fn save(
     access: Access,
     request: Request,
 ) -> Result<BufferedResponse, ApiError> {
-    let Saved { name, path, replaces } = state.read_change(&access, Scope::Query, request, "a view").await?;
+    let Saved { name, path, replaces } = state.read_change(&access, Scope::Edit, request, "a view").await?;
     let name = parse_name("name", &name)?;
     let path = ViewPath::parse(&path).map_err(|error| ApiError::parameter("path", error.to_string()))?;
     let replaces = replaces.map(|text| parse_name("replaces", &text)).transpose()?;
@@ -121,7 +121,7 @@ async fn delete(
     access: Access,
     params: Params<Named>,
 ) -> Result<BufferedResponse, ApiError> {
-    access.require(Scope::Query)?;
+    access.require(Scope::Edit)?;
     let name = ViewName::parse(&given(params)?.name).map_err(|error| ApiError::parameter("name", error.to_string()))?;
     change(&state, store, &access, "deleted", name.clone(), move |store, tenant| store.delete(tenant, &name)).await
 }
@@ -135,6 +135,8 @@ async fn change(
     name: ViewName,
     alter: impl FnOnce(&ViewStore, &TenantName) -> Result<(), ApiError> + Send + 'static,
 ) -> Result<BufferedResponse, ApiError> {
+    // The response lists all views.
+    access.require(Scope::Query)?;
     let changed = store.clone();
     state.change_on_disk(access, move |tenant| alter(&changed, tenant)).await?;
     let tenant = access.tenant();

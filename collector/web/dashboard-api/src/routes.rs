@@ -124,31 +124,31 @@ where
         .description("Every change of a dashboard is durable before the response is sent.")
         .body::<PinRequest>()
         .json::<ShownDashboard>(200, "The dashboard, which ends with the panel.");
-    routes.add(operation.errors(CHANGE_ERRORS), pin);
+    routes.add(operation.errors(CHANGE_ERRORS).needs(Scope::Edit), pin);
 
     let operation = Operation::post("/api/v1/dashboards/change", "Changes a dashboard or one of its panels")
         .named(TAG, "change_dashboard")
         .body::<DashboardChangeRequest>()
         .json::<ShownDashboard>(200, "The changed dashboard.");
-    routes.add(operation.errors(CHANGE_ERRORS), change);
+    routes.add(operation.errors(CHANGE_ERRORS).needs(Scope::Edit), change);
 
     let operation = Operation::post("/api/v1/dashboards/copy", "Copies a dashboard")
         .named(TAG, "copy_dashboard")
         .body::<DashboardCopyRequest>()
         .json::<ShownDashboard>(200, "The copy.");
-    routes.add(operation.errors(CHANGE_ERRORS), copy);
+    routes.add(operation.errors(CHANGE_ERRORS).needs(Scope::Edit), copy);
 
     let operation = Operation::post("/api/v1/dashboards/apply", "Creates or replaces a dashboard from its YAML")
         .named(TAG, "apply_dashboard")
         .body::<DashboardFile>()
         .json::<AppliedDashboard>(200, "The dashboard equals the file.");
-    routes.add(operation.errors(CHANGE_ERRORS), apply);
+    routes.add(operation.errors(CHANGE_ERRORS).needs(Scope::Edit), apply);
 
     let operation = Operation::post("/api/v1/dashboards/remove", "Deletes a dashboard")
         .named(TAG, "delete_dashboard")
         .body::<DashboardRemoval>()
         .json::<DashboardName>(200, "The dashboard is deleted.");
-    routes.add(operation.errors(CHANGE_ERRORS), delete);
+    routes.add(operation.errors(CHANGE_ERRORS).needs(Scope::Edit), delete);
 }
 
 async fn list(
@@ -200,7 +200,7 @@ async fn pin(
     request: Request,
 ) -> Result<Json<ShownDashboard>, ApiError> {
     let PinRequest { name, mut panel, since, environment } =
-        state.read_change(&access, Scope::Query, request, "a panel to pin").await?;
+        state.read_change(&access, Scope::Edit, request, "a panel to pin").await?;
     let empty = Dashboard::new(&name);
     let initial = Dashboard { since: since.unwrap_or_else(|| empty.since.clone()), environment, ..empty };
     // The YAML of a dashboard keeps no white space around a query.
@@ -221,7 +221,7 @@ async fn change(
     request: Request,
 ) -> Result<Json<ShownDashboard>, ApiError> {
     let DashboardChangeRequest { name, revision, change } =
-        state.read_change(&access, Scope::Query, request, "a change of a dashboard").await?;
+        state.read_change(&access, Scope::Edit, request, "a change of a dashboard").await?;
     let author = author(&state, &access);
     let shown = state.change_on_disk(&access, move |_| store.change(&author, &name, &revision, &change)).await?;
     audit(&access, &shown.dashboard.name, "edited");
@@ -234,8 +234,7 @@ async fn copy(
     access: Access,
     request: Request,
 ) -> Result<Json<ShownDashboard>, ApiError> {
-    let DashboardCopyRequest { name, to } =
-        state.read_change(&access, Scope::Query, request, "a pair of names").await?;
+    let DashboardCopyRequest { name, to } = state.read_change(&access, Scope::Edit, request, "a pair of names").await?;
     let author = author(&state, &access);
     let shown = state.change_on_disk(&access, move |_| store.copy(&author, &name, &to)).await?;
     audit(&access, &shown.dashboard.name, "copied");
@@ -270,12 +269,12 @@ async fn apply(
 
 /// Like [`QueryState::read_change`], for a body that may be larger.
 async fn read_file(state: &QueryState, access: &Access, request: Request) -> Result<DashboardFile, ApiError> {
-    access.require(Scope::Query)?;
+    access.require(Scope::Edit)?;
     if !is_json(request.headers()) {
         return Err(ApiError::new(ErrorClass::Invalid, "the content type must be application/json"));
     }
     let body = state.read_body(access, request.into_body(), APPLY_BODY_BYTES_MAX).await?;
-    access.require_still(Scope::Query)?;
+    access.require_still(Scope::Edit)?;
     serde_json::from_slice(&body)
         .map_err(|error| ApiError::new(ErrorClass::Invalid, format!("the body is not a dashboard file: {error}")))
 }
@@ -286,7 +285,7 @@ async fn delete(
     access: Access,
     request: Request,
 ) -> Result<Json<DashboardName>, ApiError> {
-    let DashboardRemoval { name, revision } = state.read_change(&access, Scope::Query, request, "a name").await?;
+    let DashboardRemoval { name, revision } = state.read_change(&access, Scope::Edit, request, "a name").await?;
     let name = state
         .change_on_disk(&access, move |tenant| store.delete(tenant, &name, revision.as_deref()).map(|()| name))
         .await?;

@@ -11,7 +11,7 @@ pipeline:
       tag: kube.*
       path: /var/log/containers/*.log
       # Outrigger reports its own logs, and an agent's complaints about sending must not cause more sending.
-      exclude_path: /var/log/containers/*_outrigger_*.log,/var/log/containers/*_outrigger-agents_*.log
+      exclude_path: /var/log/containers/collector-*_outrigger_collector-*.log,/var/log/containers/cache-proxy-*_outrigger_cache-proxy-*.log,/var/log/containers/queue-bridge-*_outrigger_queue-bridge-*.log,/var/log/containers/*_outrigger-agents_agent-*.log
       # Reads the formats of Docker, containerd and CRI-O, and joins the lines that the runtime split.
       multiline.parser: docker, cri
       read_from_head: on

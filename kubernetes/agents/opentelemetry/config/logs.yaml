@@ -4,7 +4,15 @@ receivers:
   file_log:
     include: [/var/log/pods/*/*/*.log]
     # Outrigger reports its own logs, and an agent's complaints about sending must not cause more sending.
-    exclude: [/var/log/pods/outrigger_*/*/*.log, /var/log/pods/outrigger-agents_*/*/*.log]
+    # A path is NAMESPACE_POD_UID/CONTAINER/RESTARTS.log, so other pods in these namespaces are read.
+    exclude:
+      - /var/log/pods/outrigger_collector-*/collector/*.log
+      - /var/log/pods/outrigger_cache-proxy-*/cache-proxy/*.log
+      - /var/log/pods/outrigger_queue-bridge-*/queue-bridge/*.log
+      - /var/log/pods/outrigger-agents_opentelemetry-logs-*/agent/*.log
+      - /var/log/pods/outrigger-agents_opentelemetry-events-*/agent/*.log
+      - /var/log/pods/outrigger-agents_opentelemetry-node-*/agent/*.log
+      - /var/log/pods/outrigger-agents_opentelemetry-cluster-*/agent/*.log
     include_file_path: true
     # Only for files without a checkpoint. `end` would miss the first lines of pods that start while the agent is down.
     start_at: beginning

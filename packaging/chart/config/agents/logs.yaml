@@ -3,7 +3,14 @@ receivers:
   file_log:
     include: [/var/log/pods/*/*/*.log]
     # Outrigger reports its own logs, and an agent's complaints about sending must not cause more sending.
-    exclude: [/var/log/pods/{{ .Release.Namespace }}_*/*/*.log, /var/log/pods/{{ .Values.agents.namespace }}_*/*/*.log]
+    # A path is NAMESPACE_POD_UID/CONTAINER/RESTARTS.log, so other pods in these namespaces are read.
+    exclude:
+      - /var/log/pods/{{ .Release.Namespace }}_collector-*/collector/*.log
+      - /var/log/pods/{{ .Release.Namespace }}_cache-proxy-*/cache-proxy/*.log
+      - /var/log/pods/{{ .Release.Namespace }}_queue-bridge-*/queue-bridge/*.log
+      {{- range list "logs" "events" "node" "cluster" }}
+      - /var/log/pods/{{ $.Values.agents.namespace }}_opentelemetry-{{ . }}-*/agent/*.log
+      {{- end }}
     include_file_path: true
     # Only for files without a checkpoint. `end` would miss the first lines of pods that start while the agent is down.
     start_at: beginning

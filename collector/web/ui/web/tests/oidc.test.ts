@@ -14,7 +14,7 @@ import { freePort, PREFIX, startNginx } from './nginx';
 
 const { OUTRIGGER_BIN = '', OUTRIGGER_CACHE = '', OUTRIGGER_QUEUE = '', OUTRIGGER_TOKEN = '' } = process.env;
 const ROLES = [
-  { groups: ['on-call'], scopes: ['query', 'cache', 'queue'] },
+  { groups: ['on-call'], scopes: ['query', 'edit', 'cache', 'queue'] },
   { groups: ['audit'], scopes: ['query'], tenants: ['bank'] },
 ];
 const SEARCH = '/api/v1/logs/search';
