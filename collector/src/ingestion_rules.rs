@@ -5,7 +5,7 @@
 use ingest_rules::limits::FILE_BYTES_MAX;
 use ingest_rules::{ActiveRules, Rule, parse_rules};
 use service::Shutdown;
-use service::limits::RELOAD_INTERVAL;
+use service::reload::{self, Reload, Settling};
 use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
@@ -19,8 +19,11 @@ pub struct InvalidIngestionRules {
     problems: Vec<String>,
 }
 
-/// The text of a file, or why it cannot be read.
-type Version = Result<String, InvalidIngestionRules>;
+/// A file of ingestion rules, and which version of it is in effect.
+pub(crate) struct WatchedRules {
+    path: PathBuf,
+    reload: Reload,
+}
 
 /// Reads and compiles a file of ingestion rules.
 ///
@@ -30,54 +33,36 @@ pub fn read_ingestion_rules(path: &Path) -> Result<Vec<Rule>, InvalidIngestionRu
     compile(path, &read_text(path)?)
 }
 
-/// Keeps `rules` equal to the file until the stop.
-pub(crate) async fn watch(path: PathBuf, rules: Arc<ActiveRules>, stop: Shutdown) {
-    let mut watcher = Watcher { path, rules, seen: None, loaded: None };
-    loop {
-        let Ok(checked) = tokio::task::spawn_blocking(move || watcher.check()).await else { return };
-        watcher = checked;
-        tokio::select! {
-            () = tokio::time::sleep(service::timers::scaled(RELOAD_INTERVAL / 2)) => {}
-            () = stop.requested() => return,
-        }
+impl WatchedRules {
+    /// Notes the version of the file. Call it before the file is first read, so that no change is missed.
+    pub(crate) fn new(path: &Path) -> WatchedRules {
+        WatchedRules { path: path.to_owned(), reload: Reload::in_use(&[path]) }
     }
-}
 
-struct Watcher {
-    path: PathBuf,
-    rules: Arc<ActiveRules>,
-    seen: Option<Version>,
-    loaded: Option<Version>,
-}
+    /// Keeps `rules` equal to the file until the stop.
+    pub(crate) async fn watch(self, rules: Arc<ActiveRules>, stop: Shutdown) {
+        reload::poll(move || self.check(&rules), stop).await;
+    }
 
-impl Watcher {
-    fn check(mut self) -> Watcher {
-        let version = read_text(&self.path);
-        // The first half of a file that is being written may be valid, and may drop what the whole would keep.
-        let is_steady = self.seen.replace(version.clone()).is_some_and(|seen| seen == version);
-        if !is_steady || self.loaded == self.seen {
-            return self;
-        }
-        let is_reload = self.loaded.replace(version.clone()).is_some();
+    fn check(&self, rules: &ActiveRules) {
+        let read = self.reload.check(&[&self.path], Settling::CONFIGURATION, || read_text(&self.path));
+        let Some(text) = read.transpose() else { return };
         let file = self.path.display();
-        match version.and_then(|text| compile(&self.path, &text)) {
-            Ok(rules) => {
-                self.rules.replace(rules);
-                if is_reload {
-                    tracing::info!(%file, "ingestion rules reloaded");
-                }
+        match text.and_then(|text| compile(&self.path, &text)) {
+            Ok(compiled) => {
+                rules.replace(compiled);
+                tracing::info!(%file, "ingestion rules reloaded");
             }
             Err(InvalidIngestionRules { problems, .. }) => {
                 let error = problems.join("; ");
                 tracing::error!(%file, error, "cannot reload the ingestion rules; the old ones stay in effect");
-                self.rules.note_error(error);
+                rules.note_error(error);
             }
         }
-        self
     }
 }
 
-fn read_text(path: &Path) -> Version {
+fn read_text(path: &Path) -> Result<String, InvalidIngestionRules> {
     let mut text = String::new();
     let problem = match File::open(path).and_then(|file| file.take(FILE_BYTES_MAX as u64 + 1).read_to_string(&mut text))
     {

@@ -10,6 +10,7 @@ use crate::clickhouse::InClickHouse;
 use crate::components::{self, Components, RecordComponents, Resources};
 use crate::config::{BridgesConfig, CollectorConfig, LocalBridges};
 use crate::error::CollectorError;
+use crate::ingestion_rules::WatchedRules;
 use crate::listeners::{Addresses, Bound, Handlers, Listeners};
 use crate::own_metrics::OwnMetrics;
 use crate::readiness::Readiness;
@@ -35,7 +36,7 @@ pub struct PreparedCollector {
     bound: Bound,
     context: ProcessContext,
     bridges: BridgesConfig,
-    ingestion_rules: Option<std::path::PathBuf>,
+    ingestion_rules: Option<WatchedRules>,
     dashboard_folder: Option<dashboard_api::DashboardFolder>,
     beside: LocalBridges,
     scraper: Scraper,
@@ -177,9 +178,9 @@ impl PreparedCollector {
         let watch = Tasks::new();
         let watch_shutdown = Shutdown::new();
         watch.spawn("log watch", log_watch::run(components.log.clone(), budget.clone(), watch_shutdown.clone()));
-        if let Some(path) = ingestion_rules {
+        if let Some(file) = ingestion_rules {
             let rules = components.metrics.ingest.active_rules().clone();
-            watch.spawn("ingestion rules", crate::ingestion_rules::watch(path, rules, watch_shutdown.clone()));
+            watch.spawn("ingestion rules", file.watch(rules, watch_shutdown.clone()));
         }
         if let Some(folder) = dashboard_folder {
             let store = components.dashboards.clone();
@@ -247,6 +248,7 @@ impl Collector {
             let open = OpenBucket::open(bucket, &context).await?;
             index = Some((publish::prepare(&open, &context).await?, open));
         }
+        let ingestion_rules = config.ingestion_rules.as_deref().map(WatchedRules::new);
         let ProcessContext { disk, clock, budget, salt_seed, .. } = &context;
         let resources =
             Resources { disk: disk.clone(), clock: clock.clone(), budget: budget.clone(), salt_seed: *salt_seed };
@@ -279,7 +281,7 @@ impl Collector {
             bound,
             context,
             bridges: config.bridges.clone(),
-            ingestion_rules: config.ingestion_rules.clone(),
+            ingestion_rules,
             dashboard_folder: config.dashboards.settings(),
             beside: LocalBridges::default(),
             sign_in,

@@ -2,28 +2,16 @@
 
 use dashboard_api::{DashboardFolder, DashboardStore};
 use service::Shutdown;
-use service::limits::RELOAD_INTERVAL;
+use service::reload::Settling;
 use std::sync::Arc;
 
 /// Keeps the provisioned dashboards equal to the folder until the stop.
 pub(crate) async fn watch(mut folder: DashboardFolder, store: Arc<DashboardStore>, stop: Shutdown) {
-    loop {
-        let store = store.clone();
-        let reloading = tokio::task::spawn_blocking(move || {
-            reload(&mut folder, &store);
-            folder
-        });
-        let Ok(reloaded) = reloading.await else { return };
-        folder = reloaded;
-        tokio::select! {
-            () = tokio::time::sleep(service::timers::scaled(RELOAD_INTERVAL)) => {}
-            () = stop.requested() => return,
-        }
-    }
+    service::reload::poll(move || reload(&mut folder, &store), stop).await;
 }
 
 fn reload(folder: &mut DashboardFolder, store: &DashboardStore) {
-    if !folder.reload() {
+    if !folder.reload(Settling::CONFIGURATION) {
         return;
     }
     store.provision(folder);

@@ -44,7 +44,7 @@ pub mod openapi;
 pub mod platform;
 mod priority;
 pub mod refusal;
-mod reload;
+pub mod reload;
 pub mod request_metrics;
 mod response_body;
 mod scope;

@@ -129,8 +129,18 @@ pub const HEALTH_REASONS_MAX: usize = 64;
 pub const LOOP_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// An event loop that stalls for this long is logged.
 pub const LOOP_STALL_REPORTED: Duration = Duration::from_millis(500);
-/// How often certificate and token files are checked for changes.
-pub const RELOAD_INTERVAL: Duration = Duration::from_secs(2);
+/// How often reloaded files are checked for changes.
+pub const RELOAD_INTERVAL: Duration = Duration::from_millis(500);
+/// A file that is written in place is read when it has not changed for this long. A script may pause between two appends.
+pub const FILE_SETTLING_TIME: Duration = Duration::from_secs(6);
+/// The same while its writer has it open. Then the file is read, with a warning, because some writers never close.
+pub const FILE_OPEN_WAIT_MAX: Duration = Duration::from_secs(600);
+/// Like [`FILE_SETTLING_TIME`], for tokens and certificates. A revoked token stays valid for this long.
+pub const CREDENTIALS_SETTLING_TIME: Duration = Duration::from_secs(2);
+/// Like [`FILE_OPEN_WAIT_MAX`], for tokens and certificates.
+pub const CREDENTIALS_OPEN_WAIT_MAX: Duration = Duration::from_secs(30);
+/// Most files in watched folders whose last write is remembered. At this number all are forgotten, and only the settling time applies.
+pub const WRITTEN_FILES_MAX: usize = 65_536;
 /// The largest factor by which a test may shorten timers. With more, loops that poll would keep a core busy.
 pub const TIMER_SPEEDUP_MAX: u32 = 100;
 /// How often metrics are sent unless configured otherwise; what OpenTelemetry's SDKs do.

@@ -5,6 +5,7 @@
 #[cfg(any(test, not(target_os = "linux")))]
 #[cfg_attr(target_os = "linux", expect(unreachable_pub, reason = "on Linux only tests use it"))]
 mod fallback;
+mod last_write;
 #[cfg(target_os = "linux")]
 mod linux;
 
@@ -14,7 +15,8 @@ use fallback as current;
 use linux as current;
 
 pub use current::{disable_huge_pages, forbid_core_dumps};
-pub(crate) use current::{lower_thread_priority, memory_limit_bytes, port_owner};
+pub(crate) use current::{last_write, lower_thread_priority, memory_limit_bytes, port_owner, watch_writes};
+pub(crate) use last_write::LastWrite;
 
 #[cfg(test)]
 mod tests;

@@ -19,7 +19,7 @@ use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::TlsAcceptor;
 
-use crate::reload::Reload;
+use crate::reload::{Reload, Settling};
 
 /// Makes ring the one source of cryptography. Call it first thing in `main`; a second call changes nothing.
 pub fn install_crypto_provider() {
@@ -86,7 +86,8 @@ impl Tls {
     /// # Errors
     /// [`TlsError`], naming the file.
     pub fn open(files: TlsFiles) -> Result<Arc<Tls>, TlsError> {
-        let (config, reload) = Reload::first(&paths(&files), || read(&files))?;
+        let reload = Reload::in_use(&paths(&files));
+        let config = read(&files)?;
         Ok(Arc::new(Tls { files: Some((files, reload)), config: ArcSwap::from_pointee(config) }))
     }
 
@@ -99,9 +100,9 @@ impl Tls {
     ///
     /// # Errors
     /// What is wrong with the changed files; reported once per change.
-    pub fn reload_if_changed(&self) -> Result<bool, TlsError> {
+    pub fn reload_if_changed(&self, settling: Settling) -> Result<bool, TlsError> {
         let Some((files, reload)) = &self.files else { return Ok(false) };
-        let Some(config) = reload.check(&paths(files), || read(files))? else { return Ok(false) };
+        let Some(config) = reload.check(&paths(files), settling, || read(files))? else { return Ok(false) };
         self.config.store(Arc::new(config));
         Ok(true)
     }

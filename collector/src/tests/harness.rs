@@ -503,7 +503,7 @@ impl TokenHolder {
 
     pub(super) fn revoke(&self) {
         std::fs::write(self.file.path(), "tokens: []\n").unwrap();
-        assert!(self.file.reload_if_changed().unwrap());
+        assert!(self.file.reload_if_changed(service::reload::Settling::NONE).unwrap());
     }
 }
 

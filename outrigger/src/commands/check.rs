@@ -70,7 +70,7 @@ fn check(args: &CheckArgs) -> Result<CheckedFiles, Failure> {
         text.push_str(&format!("ingestion rules are valid: {}\n", path.display()));
     }
     if let Some(mut folder) = loaded.config.collector.dashboards.settings() {
-        folder.reload();
+        folder.reload(service::reload::Settling::NONE);
         let (dashboards, problems) = folder.report();
         if !problems.is_empty() {
             return Err(Failure::invalid(format!("the dashboards have errors:\n{}", problems.join("\n"))));

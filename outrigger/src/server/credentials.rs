@@ -4,7 +4,7 @@ use crate::config::{ClientCertificateConfig, OutriggerConfig, parse_tenant};
 use crate::failure::Failure;
 use service::auth::{Auth, CertificateRule, TokenFile};
 use service::config::ValidationErrors;
-use service::limits::RELOAD_INTERVAL;
+use service::reload::Settling;
 use service::tls::{Tls, TlsError, TlsFiles};
 use service::{Guard, Shutdown, Tenants};
 use std::sync::Arc;
@@ -61,24 +61,15 @@ impl Credentials {
         if !self.has_secrets() {
             return;
         }
-        loop {
-            tokio::select! {
-                () = tokio::time::sleep(service::timers::scaled(RELOAD_INTERVAL)) => {}
-                () = shutdown.requested() => return,
-            }
-            let again = self.clone();
-            // The files may be on a slow disk, and the event loop must not block.
-            let looked = tokio::task::spawn_blocking(move || again.reload_if_changed()).await;
-            basics::ignore_error(looked, "the files are checked again soon");
-        }
+        service::reload::poll(move || self.reload_if_changed(), shutdown).await;
     }
 
     fn reload_if_changed(&self) {
         if let Some(tokens) = &self.tokens {
-            log_token_reload(tokens, tokens.reload_if_changed());
+            log_token_reload(tokens, tokens.reload_if_changed(Settling::CREDENTIALS));
         }
         if let Some(tls) = &self.tls {
-            log_certificate_reload(tls.reload_if_changed());
+            log_certificate_reload(tls.reload_if_changed(Settling::CREDENTIALS));
         }
     }
 }

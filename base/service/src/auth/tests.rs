@@ -84,7 +84,7 @@ fn a_caller_may_only_go_on_while_its_token_still_permits_it() {
         let next = file.path().with_extension("next");
         std::fs::write(&next, text).unwrap();
         std::fs::rename(next, file.path()).unwrap();
-        assert!(file.reload_if_changed().unwrap());
+        assert!(file.reload_if_changed(crate::reload::Settling::NONE).unwrap());
     };
     for (was, is, why) in [
         ("acme", "other", "another tenant"),

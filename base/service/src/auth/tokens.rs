@@ -20,7 +20,7 @@ use crate::caller::Tenants;
 use crate::clock::fill_random;
 use crate::config::{self, Check, Config, ValidationError, ValidationErrors};
 use crate::limits::{TOKEN_HASHES_MAX, TOKENS_MAX};
-use crate::reload::Reload;
+use crate::reload::{Reload, Settling};
 use crate::scope::{Scope, Scopes};
 use crate::secret::{Secret, TOKEN_PREFIX};
 
@@ -151,7 +151,8 @@ impl TokenFile {
     /// # Errors
     /// Every error in it.
     pub fn open(path: &Path) -> Result<TokenFile, ValidationErrors> {
-        let (entries, reload) = Reload::first(&[path], || read(path))?;
+        let reload = Reload::in_use(&[path]);
+        let entries = read(path)?;
         Ok(TokenFile { path: path.to_owned(), entries: ArcSwap::from_pointee(entries), reload })
     }
 
@@ -160,15 +161,16 @@ impl TokenFile {
     ///
     /// # Errors
     /// Every error in the changed file; reported once per change.
-    pub fn reload_if_changed(&self) -> Result<bool, ValidationErrors> {
-        self.reload_with(read)
+    pub fn reload_if_changed(&self, settling: Settling) -> Result<bool, ValidationErrors> {
+        self.reload_with(settling, read)
     }
 
     fn reload_with(
         &self,
+        settling: Settling,
         read: impl FnOnce(&Path) -> Result<Vec<Entry>, ValidationErrors>,
     ) -> Result<bool, ValidationErrors> {
-        let Some(entries) = self.reload.check(&[&self.path], || read(&self.path))? else { return Ok(false) };
+        let Some(entries) = self.reload.check(&[&self.path], settling, || read(&self.path))? else { return Ok(false) };
         self.entries.store(Arc::new(entries));
         Ok(true)
     }

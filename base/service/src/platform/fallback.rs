@@ -1,6 +1,10 @@
 //! The same functions for macOS and other Unix systems, with POSIX calls only.
 
+use std::path::Path;
+
 use rustix::process::{Resource, Rlimit, setrlimit};
+
+use super::last_write::LastWrite;
 
 /// Does nothing: only Linux has transparent huge pages.
 pub fn disable_huge_pages() {}
@@ -22,4 +26,12 @@ pub(crate) fn memory_limit_bytes() -> Option<u64> {
 /// Returns `None`, so an error names the port without its owner.
 pub(crate) fn port_owner(_port: u16) -> Option<u32> {
     None
+}
+
+/// Does nothing: POSIX does not report writes.
+pub(crate) fn watch_writes(_path: &Path) {}
+
+/// Returns [`LastWrite::Unknown`], so a changed file is read after its settling time.
+pub(crate) fn last_write(_path: &Path) -> LastWrite {
+    LastWrite::Unknown
 }

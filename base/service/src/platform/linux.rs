@@ -2,11 +2,13 @@
 
 mod cgroup;
 mod port_owner;
+mod writes;
 
 use rustix::process::{DumpableBehavior, set_dumpable_behavior};
 
 pub(crate) use cgroup::memory_limit_bytes;
 pub(crate) use port_owner::port_owner;
+pub(crate) use writes::{last_write, watch_writes};
 
 /// Disables transparent huge pages, which the allocator asks for.
 ///

@@ -15,3 +15,11 @@ fn the_fallback_leaves_the_process_its_priority_and_all_memory() {
     assert_eq!(getpriority_process(None).unwrap(), before);
     assert_eq!((fallback::memory_limit_bytes(), fallback::port_owner(7070)), (None, None));
 }
+
+#[test]
+fn the_fallback_reports_no_writes() {
+    let folder = tempfile::tempdir().unwrap();
+    fallback::watch_writes(folder.path());
+    std::fs::write(folder.path().join("file"), "text").unwrap();
+    assert_eq!(fallback::last_write(&folder.path().join("file")), super::LastWrite::Unknown);
+}

@@ -198,7 +198,7 @@ async fn a_new_certificate_is_taken_without_a_restart_and_a_broken_one_is_not() 
     let second = fleet.issue("collector.test");
     let files = Files::new(&first, None);
     let tls = files.open();
-    assert!(!tls.reload_if_changed().unwrap(), "nothing has changed");
+    assert!(!tls.reload_if_changed(Settling::NONE).unwrap(), "nothing has changed");
 
     // The times of files are coarse, so the test sets them apart by hand.
     let touch = |file: &Path, seconds: u64| {
@@ -207,20 +207,20 @@ async fn a_new_certificate_is_taken_without_a_restart_and_a_broken_one_is_not() 
     };
     std::fs::write(&files.files.certificate, second.certificate_pem()).unwrap();
     touch(&files.files.certificate, 1_000);
-    let error = tls.reload_if_changed().expect_err("half of a pair");
+    let error = tls.reload_if_changed(Settling::NONE).expect_err("half of a pair");
     assert_eq!(error.class(), ErrorClass::Invalid);
-    assert!(!tls.reload_if_changed().unwrap(), "told once");
+    assert!(!tls.reload_if_changed(Settling::NONE).unwrap(), "told once");
     let met = meet(&tls, client(&fleet, None)).await.expect("the old pair still serves");
     assert_eq!(met.server_certificate, first.der().to_vec());
 
     std::fs::write(&files.files.key, second.key_pem()).unwrap();
     touch(&files.files.key, 2_000);
-    assert!(tls.reload_if_changed().unwrap());
+    assert!(tls.reload_if_changed(Settling::NONE).unwrap());
     let met = meet(&tls, client(&fleet, None)).await.unwrap();
     assert_eq!(met.server_certificate, second.der().to_vec());
 
     std::fs::remove_file(&files.files.key).unwrap();
-    let error = tls.reload_if_changed().unwrap_err().to_string();
+    let error = tls.reload_if_changed(Settling::NONE).unwrap_err().to_string();
     assert!(error.contains("key.pem"), "{error}");
     assert!(meet(&tls, client(&fleet, None)).await.is_some(), "a file that is gone changes nothing");
 }
@@ -242,7 +242,7 @@ async fn a_certificate_of_the_same_time_as_the_old_one_is_taken_too() {
     };
     replace(&files.files.key, second.key_pem());
     replace(&files.files.certificate, second.certificate_pem());
-    assert!(tls.reload_if_changed().unwrap());
+    assert!(tls.reload_if_changed(Settling::NONE).unwrap());
     let met = meet(&tls, client(&fleet, None)).await.unwrap();
     assert_eq!(met.server_certificate, second.der().to_vec());
 }

@@ -3,6 +3,8 @@
 use crate::search::StoredRecords;
 use regex::Regex;
 use rules::{RuleFile, TestFile};
+use service::reload::{FileChange, FileSet, Settling};
+use std::collections::BTreeSet;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -21,6 +23,57 @@ pub struct RulesReport {
     pub files: usize,
     /// The name and the text of each rule file that was read.
     pub texts: Vec<(String, String)>,
+}
+
+/// The texts of a collector's rule files, each in its last complete version.
+pub(crate) struct WatchedFiles {
+    patterns: Vec<PathBuf>,
+    versions: FileSet,
+    /// In the order of the patterns.
+    texts: Vec<(PathBuf, Result<String, String>)>,
+    /// The folders that could not be listed at the last check.
+    unlisted: Vec<PathBuf>,
+}
+
+impl WatchedFiles {
+    pub(crate) fn new(patterns: Vec<PathBuf>) -> WatchedFiles {
+        let folders = patterns.iter().filter_map(|pattern| pattern.parent()).map(Path::to_owned).collect();
+        WatchedFiles { patterns, versions: FileSet::new(folders), texts: Vec::new(), unlisted: Vec::new() }
+    }
+
+    /// Reads the files that have changed or appeared, forgets those that have disappeared, and returns whether there were any.
+    /// `in_effect` names the files that have rules, which may be from the last run.
+    pub(crate) fn reload(&mut self, in_effect: &[PathBuf], settling: Settling) -> bool {
+        let (mut paths, unlisted) = expand(&self.patterns);
+        // The files of a folder that cannot be listed have not disappeared, so their alerts must not end.
+        for path in self.texts.iter().map(|(path, _)| path).chain(in_effect) {
+            if unlisted.iter().any(|folder| path.starts_with(folder)) && !paths.contains(path) {
+                paths.push(path.clone());
+            }
+        }
+        for folder in unlisted.iter().filter(|folder| !self.unlisted.contains(folder)) {
+            tracing::error!(folder = %folder.display(), "cannot list a rule directory; its rules stay in effect");
+        }
+        self.unlisted = unlisted;
+
+        let changes = self.versions.changes(&paths, settling, &read);
+        if changes.is_empty() {
+            return false;
+        }
+        for (path, change) in changes {
+            self.texts.retain(|(known, _)| *known != path);
+            if let FileChange::Read(text) = change {
+                self.texts.push((path, text));
+            }
+        }
+        self.texts.sort_by_cached_key(|(path, _)| paths.iter().position(|listed| listed == path));
+        true
+    }
+
+    /// The name of each file, with its text or the reason why it has none.
+    pub(crate) fn texts(&self) -> Vec<(String, Result<String, String>)> {
+        self.texts.iter().map(|(path, text)| (path.display().to_string(), text.clone())).collect()
+    }
 }
 
 /// Checks rule files, and runs those files that are unit tests. A path may be a pattern.
@@ -91,7 +144,7 @@ pub fn open(path: &Path) -> Result<std::fs::File, FileError> {
     std::fs::File::open(path).map_err(|error| cannot_read(path, error))
 }
 
-pub(crate) fn read(path: &Path) -> Result<String, String> {
+fn read(path: &Path) -> Result<String, String> {
     if path.is_dir() {
         return Err(format!("this is a directory; specify files, such as {}", path.join("*.yml").display()));
     }
@@ -100,6 +153,10 @@ pub(crate) fn read(path: &Path) -> Result<String, String> {
     file.take(FILE_BYTES_MAX + 1).read_to_string(&mut text).map_err(|error| cannot_read(path, error).to_string())?;
     if text.len() as u64 > FILE_BYTES_MAX {
         return Err(format!("the file is larger than {FILE_BYTES_MAX} bytes; split it"));
+    }
+    // An empty file is more often a failed or unfinished write than the wish to resolve all its alerts.
+    if text.lines().map(str::trim).all(|line| line.is_empty() || line.starts_with('#') || line == "---") {
+        return Err("the file is empty; for no rules, write `groups: []`".to_owned());
     }
     Ok(text)
 }
@@ -112,8 +169,8 @@ fn cannot_read(path: &Path, source: std::io::Error) -> FileError {
 
 /// The files that paths and patterns name, each once, and the folders that exist and cannot be listed. A path without
 /// wildcards is listed even if it does not exist.
-pub(crate) fn expand(patterns: &[PathBuf]) -> (Vec<PathBuf>, Vec<PathBuf>) {
-    let mut seen = std::collections::BTreeSet::new();
+fn expand(patterns: &[PathBuf]) -> (Vec<PathBuf>, Vec<PathBuf>) {
+    let mut seen = BTreeSet::new();
     let mut unlisted = Vec::new();
     let paths = patterns.iter().flat_map(|pattern| matching(pattern, &mut unlisted));
     (paths.filter(|path| seen.insert(path.clone())).collect(), unlisted)

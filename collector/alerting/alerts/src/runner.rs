@@ -15,7 +15,7 @@ mod watcher;
 use crate::locale::Locale;
 use crate::notifier::{AlertBatch, AlertReceivers, NotificationLog, Notifier, ReceiverSettings};
 use crate::registry::RuleRegistry;
-use crate::rule_files;
+use crate::rule_files::{self, WatchedFiles};
 use crate::search::StoredRecords;
 use crate::slos::CONFIGURED_SLOS_FILE;
 use basics::{Clock, Disk, MemoryBudget, StateFile, TenantId, TenantName, error_chain};
@@ -28,12 +28,14 @@ use promql::{Engine, PromqlError, Query, QueryOutput, Settings};
 use published::{FileText, PublishedState};
 use record_store::RecordStore;
 use rules::{ALERT_STATE_FORMAT, External, Querier, RESEND_INTERVAL, Records, RuleFile, RuleSet, Slo};
+use service::limits::RELOAD_INTERVAL;
+use service::reload::Settling;
 use service::{StopFlag, timers};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 use tokio::sync::mpsc;
 
 pub use leadership::{Leadership, LeadershipResources};
@@ -45,8 +47,10 @@ pub use watcher::IncidentWatcher;
 const STATE_FILE: &str = "alerts";
 /// How often to check whether a group is due.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// How often to check whether a file has changed. It is read at the check after that.
-const FILES_INTERVAL: Duration = Duration::from_secs(5);
+/// How often the own files are compared with those of the collector that evaluates.
+const COMPARISON_INTERVAL: Duration = Duration::from_secs(5);
+/// How often to retry when the tenant of the rules cannot be added.
+const REGISTRATION_INTERVAL: Duration = Duration::from_secs(5);
 /// Longest query of a rule or of a template.
 const RULE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Longest PromQL query of a rule that a tenant has saved. Other tenants wait for it.
@@ -59,9 +63,6 @@ const MEMORY_SHARE_OF_BUDGET: u64 = 8;
 const TIMEOUT_MIN: Duration = Duration::from_secs(240);
 /// Notifications waiting to be sent. Further ones are dropped and repeated a minute later.
 const BATCHES_MAX: usize = 256;
-
-/// A path, and the modification time and length of its file.
-type FileVersion = (PathBuf, Option<(SystemTime, u64)>);
 
 /// The settings for evaluating rules.
 pub struct RulesSettings {
@@ -133,11 +134,11 @@ pub struct RulesRunner {
     /// When each group is evaluated next.
     due: Vec<Duration>,
     alert_file: AlertFile,
-    /// The files when they were last read.
-    read: Option<Vec<FileVersion>>,
-    /// The last check found a change, which has not been read.
-    is_changing: bool,
+    files: WatchedFiles,
+    /// The rules in effect are not those of `files`.
+    is_outdated: bool,
     check_files_at: Duration,
+    register_tenant_at: Duration,
     /// When the own files are next compared with those of the collector that evaluates, and whether they differed last time.
     comparison: (Duration, bool),
     /// Decides whether this process evaluates the rule files.
@@ -254,15 +255,16 @@ impl RulesRunner {
             settings.notifies_incidents,
         );
         let runner = RulesRunner {
+            files: WatchedFiles::new(settings.files.clone()),
             settings,
             evaluator,
             first_sequence: Some(resources.first_sequence),
             rules: RuleSet::default(),
             due: Vec::new(),
             alert_file: file(STATE_FILE, ALERT_STATE_FORMAT),
-            read: None,
-            is_changing: false,
+            is_outdated: true,
             check_files_at: Duration::ZERO,
+            register_tenant_at: Duration::ZERO,
             comparison: (Duration::ZERO, false),
             leadership: Leadership::default(),
             texts: Default::default(),
@@ -280,10 +282,16 @@ impl RulesRunner {
             if let Some(hand_over) = self.leadership.poll(is_ready.then_some(has_work)) {
                 self.follow(&hand_over);
             }
-            if now >= self.check_files_at && !self.leadership.is_following() {
-                self.check_files_at = now + timers::scaled(FILES_INTERVAL);
-                self.read_files(now);
-                self.register_tenant();
+            if now >= self.check_files_at {
+                self.check_files_at = now + timers::scaled(RELOAD_INTERVAL);
+                let in_effect: Vec<PathBuf> = self.rules.files().map(PathBuf::from).collect();
+                self.is_outdated |= self.files.reload(&in_effect, Settling::CONFIGURATION);
+            }
+            if !self.leadership.is_following() {
+                if std::mem::take(&mut self.is_outdated) {
+                    self.load_files(now);
+                }
+                self.register_tenant(now);
             }
             if now >= self.comparison.0 && self.leadership.is_shared() {
                 self.compare_files(now);
@@ -297,10 +305,9 @@ impl RulesRunner {
         }
     }
 
-    /// Shows and saves the state of the collector that evaluates. The own files are read again when this one takes over.
+    /// Shows and saves the state of the collector that evaluates. The own files are put in effect when this one takes over.
     fn follow(&mut self, hand_over: &HandOver) {
-        self.read = None;
-        self.check_files_at = Duration::ZERO;
+        self.is_outdated = true;
         self.first_sequence = None;
         let Some(PublishedState { interval, files, mut tenants }) = PublishedState::decode(&hand_over.bytes) else {
             return;
@@ -329,13 +336,12 @@ impl RulesRunner {
     fn compare_files(&mut self, now: Duration) {
         let do_differ = self.leadership.is_held_by_another() && self.settings.has_rules() && self.do_files_differ();
         self.evaluator.book.set_files_differ(do_differ && self.comparison.1);
-        self.comparison = (now + timers::scaled(FILES_INTERVAL), do_differ);
+        self.comparison = (now + timers::scaled(COMPARISON_INTERVAL), do_differ);
     }
 
     /// Whether this collector's rule files differ from the rules in effect.
     fn do_files_differ(&self) -> bool {
-        let (paths, _) = rule_files::expand(&self.settings.files);
-        let mut on_disk: BTreeSet<_> = paths.iter().map(|path| rule_files::read(path).ok()).collect();
+        let mut on_disk: BTreeSet<_> = self.files.texts().into_iter().map(|(_, text)| text.ok()).collect();
         on_disk.extend(self.settings.slo_file().map(|(_, text)| text.ok()));
         let in_effect: BTreeSet<_> = self.texts.0.iter().map(|(_, text)| text.clone().ok()).collect();
         on_disk != in_effect
@@ -346,26 +352,9 @@ impl RulesRunner {
         self.leadership.publish(published::encode(self.settings.interval, &self.texts.0, &tenants));
     }
 
-    /// Reloads the files when one has changed, appeared or disappeared.
-    fn read_files(&mut self, now: Duration) {
-        let (mut paths, unlisted) = rule_files::expand(&self.settings.files);
-        // The files of a folder that cannot be listed have not disappeared, so their alerts must not end.
-        let known =
-            self.read.iter().flatten().map(|(path, _)| path.clone()).chain(self.rules.files().map(PathBuf::from));
-        let hidden: BTreeSet<_> = known.filter(|path| unlisted.iter().any(|folder| path.starts_with(folder))).collect();
-        paths.extend(hidden.into_iter().filter(|path| !paths.contains(path)).collect::<Vec<_>>());
-        let read = Some(paths.iter().map(|path| (path.clone(), file_stamp(path))).collect());
-        // A file that is being rewritten is empty or missing for a moment. Reading it then would resolve its alerts.
-        self.is_changing = read != self.read && self.read.is_some() && !self.is_changing;
-        if read == self.read || self.is_changing {
-            return;
-        }
-        self.read = read;
-        for folder in unlisted {
-            tracing::error!(folder = %folder.display(), "cannot list a rule directory; its rules stay in effect");
-        }
-        let mut texts: Vec<FileText> =
-            paths.iter().map(|path| (path.display().to_string(), rule_files::read(path))).collect();
+    /// Puts the own files in effect.
+    fn load_files(&mut self, now: Duration) {
+        let mut texts = self.files.texts();
         texts.extend(self.settings.slo_file());
         let files = parse_all(&texts, self.settings.interval);
         if self.leadership.is_shared() {
@@ -395,7 +384,11 @@ impl RulesRunner {
     }
 
     /// Rules also run for a tenant that has sent nothing: `absent` must fire, and saved alerts must end.
-    fn register_tenant(&self) {
+    fn register_tenant(&mut self, now: Duration) {
+        if now < self.register_tenant_at {
+            return;
+        }
+        self.register_tenant_at = now + timers::scaled(REGISTRATION_INTERVAL);
         let is_needed = self.settings.has_rules() || self.rules.has_state();
         if is_needed && let Err(error) = self.evaluator.tenants.ensure(&self.settings.tenant) {
             tracing::error!(
@@ -439,14 +432,6 @@ impl RulesRunner {
             self.evaluator.book.set(&self.settings.tenant, self.rules.views());
         }
     }
-}
-
-/// Returns the modification time and the length of a file.
-///
-/// A file is opened, so that corrected permissions count as a change.
-fn file_stamp(path: &Path) -> Option<(std::time::SystemTime, u64)> {
-    let metadata = rule_files::open(path).ok()?.metadata().ok()?;
-    Some((metadata.modified().ok()?, metadata.len()))
 }
 
 fn parse_all(texts: &[FileText], interval: Duration) -> Vec<RuleFile> {

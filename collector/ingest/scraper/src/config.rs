@@ -21,7 +21,7 @@ use service::secret::shown_value;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 use values::{flag, texts};
 use yaml::{LocatedError, Node, YamlError};
 
@@ -133,17 +133,6 @@ pub(crate) struct PageLimits {
     pub(crate) value_bytes: usize,
 }
 
-/// A file with its length and the time of its last change, if it exists.
-#[derive(Debug, PartialEq)]
-pub(crate) struct FileStamp(PathBuf, Option<(u64, SystemTime)>);
-
-impl FileStamp {
-    pub(crate) fn new(path: &Path) -> FileStamp {
-        let state = std::fs::metadata(path).and_then(|file| Ok((file.len(), file.modified()?)));
-        FileStamp(path.to_owned(), state.ok())
-    }
-}
-
 /// What is wrong with the configuration files. It is shown with one problem on each line.
 #[derive(Debug, thiserror::Error)]
 #[error("{}", problems.join("\n  "))]
@@ -174,9 +163,10 @@ pub fn load(files: &[PathBuf]) -> Result<Jobs, ConfigError> {
     if errors.is_empty() { Ok(all) } else { Err(ConfigError { problems: errors }) }
 }
 
-/// Reads a file of `file_sd_configs`, in JSON or YAML.
-pub(crate) fn load_targets(path: &Path) -> Result<Vec<TargetLabels>, String> {
-    read(path)?.list().and_then(sources::groups).map_err(|error| shown(path, &error))
+/// Parses a file of `file_sd_configs`, in JSON or YAML.
+pub(crate) fn parse_targets(path: &Path, text: &str) -> Result<Vec<TargetLabels>, String> {
+    let root = parse(text).map_err(|error| shown(path, &error))?;
+    root.list().and_then(sources::groups).map_err(|error| shown(path, &error))
 }
 
 /// The files that a path names, whose last part may have `*`.
@@ -216,13 +206,17 @@ impl Jobs {
 }
 
 fn read(path: &Path) -> Result<Node, String> {
+    parse(&read_text(path)?).map_err(|error| shown(path, &error))
+}
+
+pub(crate) fn read_text(path: &Path) -> Result<String, String> {
     let mut text = String::new();
     let read =
         std::fs::File::open(path).and_then(|file| file.take(FILE_BYTES_MAX as u64 + 1).read_to_string(&mut text));
     if read.map_err(|error| format!("cannot read {}: {error}", path.display()))? > FILE_BYTES_MAX {
         return Err(format!("{} is larger than {FILE_BYTES_MAX} bytes; split it", path.display()));
     }
-    parse(&text).map_err(|error| shown(path, &error))
+    Ok(text)
 }
 
 fn parse(text: &str) -> Result<Node, LocatedError> {
@@ -244,7 +238,7 @@ fn included_by(root: &Node, path: &Path) -> Result<(Node, Vec<PathBuf>), Located
     ))
 }
 
-fn parent_folder(path: &Path) -> &Path {
+pub(crate) fn parent_folder(path: &Path) -> &Path {
     path.parent().unwrap_or(Path::new(""))
 }
 

@@ -6,7 +6,7 @@
 //! Start at [`Finder::run`].
 
 use crate::Labels;
-use crate::config::{self, FileStamp, Jobs};
+use crate::config::{self, Jobs};
 use crate::job_targets::{Capacity, JobTargets};
 use crate::limits::{CANDIDATES_MAX, RELOAD_INTERVAL, TARGET_ERRORS_MAX, TARGETS_MAX};
 use crate::shard::Shard;
@@ -14,9 +14,10 @@ use crate::sources::Source;
 use crate::target::Target;
 use basics::MemoryBudget;
 use discovery::kubernetes::Watches;
+use service::reload::{Reload, Settling};
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tokio::sync::watch;
 
@@ -26,8 +27,9 @@ const NUMBER_LABEL: &str = "outrigger_target";
 pub(crate) struct Finder {
     files: Vec<PathBuf>,
     shard: Shard,
-    /// The files of the configuration when they were last read.
-    stamps: Option<Vec<FileStamp>>,
+    /// The version of the configuration that is in use.
+    reload: Reload,
+    settling: Settling,
     /// The last configuration without errors.
     config: Jobs,
     config_errors: Vec<String>,
@@ -54,7 +56,8 @@ impl Finder {
         Finder {
             files,
             shard,
-            stamps: None,
+            reload: Reload::default(),
+            settling: Settling::CONFIGURATION,
             config: Jobs::default(),
             config_errors: Vec::new(),
             watches: Watches::new(budget),
@@ -84,7 +87,7 @@ impl Finder {
             self.start_jobs();
         }
         for (position, source) in self.sources.iter_mut().enumerate() {
-            source.take_changes(&mut |change| {
+            source.take_changes(self.settling, &mut |change| {
                 has_changed = true;
                 for job in &mut self.jobs {
                     job.apply(position, change, self.shard, &mut self.capacity);
@@ -121,14 +124,13 @@ impl Finder {
 
     /// Reads the configuration if one of its files has changed, and returns whether one has.
     fn reload(&mut self) -> bool {
-        // Taken first, so that a file that changes while it is read is read again.
-        let included = self.config.included.iter().flat_map(|pattern| config::matching(pattern));
-        let stamps = Some(self.files.iter().cloned().chain(included).map(|path| FileStamp::new(&path)).collect());
-        if stamps == self.stamps {
+        let included: Vec<PathBuf> =
+            self.config.included.iter().flat_map(|pattern| config::matching(pattern)).collect();
+        let paths: Vec<&Path> = self.files.iter().chain(&included).map(PathBuf::as_path).collect();
+        let Some(loaded) = self.reload.check(&paths, self.settling, || config::load(&self.files)).transpose() else {
             return false;
-        }
-        self.stamps = stamps;
-        match config::load(&self.files) {
+        };
+        match loaded {
             Ok(config) => {
                 self.config = config;
                 self.config_errors.clear();

@@ -17,6 +17,7 @@ use discovery::TargetLabels;
 use discovery::kubernetes::{self, Watches};
 use files::TargetFiles;
 use polled::PolledTargets;
+use service::reload::Settling;
 use std::collections::{HashMap, HashSet};
 
 /// A running source. Jobs with equal settings share it.
@@ -60,7 +61,7 @@ impl Source {
     }
 
     /// Calls `each` for the groups that have changed since the last call.
-    pub(crate) fn take_changes(&mut self, each: &mut dyn FnMut(&GroupChange)) {
+    pub(crate) fn take_changes(&mut self, settling: Settling, each: &mut dyn FnMut(&GroupChange)) {
         let reported = &mut self.reported;
         let mut report = |key: String, targets: Vec<TargetLabels>| {
             if let Some(change) = compare(reported, key, targets) {
@@ -68,7 +69,7 @@ impl Source {
             }
         };
         match &mut self.feed {
-            Feed::Files(files) => files.take_changes(&mut report),
+            Feed::Files(files) => files.take_changes(settling, &mut report),
             Feed::Kubernetes(source) => source.take_changes(&mut report),
             Feed::Polled(polled) => polled.take_changes(&mut report),
         }

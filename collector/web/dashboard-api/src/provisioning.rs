@@ -8,6 +8,7 @@ use crate::dashboard::Dashboard;
 use crate::file::InvalidDashboard;
 use crate::limits::{FILE_BYTES_MAX, PROVISIONED_FILES_MAX};
 use basics::TenantName;
+use service::reload::{FileChange, FileSet, Settling};
 use std::collections::BTreeMap;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -16,6 +17,7 @@ use std::path::{Path, PathBuf};
 pub struct DashboardFolder {
     path: PathBuf,
     pub(crate) tenant: TenantName,
+    versions: FileSet,
     /// By file name.
     files: BTreeMap<String, ProvisionedFile>,
     /// Why some or all files are not read.
@@ -24,8 +26,6 @@ pub struct DashboardFolder {
 
 #[derive(Default)]
 struct ProvisionedFile {
-    /// A hash of its text; `None` if it cannot be read.
-    version: Option<u64>,
     last_valid: Option<Dashboard>,
     problems: Vec<String>,
 }
@@ -41,11 +41,12 @@ pub(crate) struct Provisioned {
 impl DashboardFolder {
     /// Describes the folder that provisions a tenant's dashboards. Nothing is read yet.
     pub fn new(path: PathBuf, tenant: TenantName) -> DashboardFolder {
-        DashboardFolder { path, tenant, files: BTreeMap::new(), problem: None }
+        let versions = FileSet::new(vec![path.clone()]);
+        DashboardFolder { path, tenant, versions, files: BTreeMap::new(), problem: None }
     }
 
-    /// Reads the files again, and returns whether anything has changed. Blocks for the disk.
-    pub fn reload(&mut self) -> bool {
+    /// Reads the files that have changed, and returns whether anything has changed. Blocks for the disk.
+    pub fn reload(&mut self, settling: Settling) -> bool {
         let previous_problem = self.problem.take();
         let mut names = match file_names(&self.path) {
             Ok(names) => names,
@@ -59,11 +60,17 @@ impl DashboardFolder {
             self.problem =
                 Some(format!("only the first {PROVISIONED_FILES_MAX} dashboard files are read; remove some"));
         }
-        let mut has_changed = self.problem != previous_problem || !self.files.keys().eq(&names);
-        self.files.retain(|name, _| names.contains(name));
-        for name in names {
-            let text = read_text(&name, &self.path.join(&name));
-            has_changed |= self.files.entry(name.clone()).or_default().update(&name, text);
+        let paths: Vec<PathBuf> = names.iter().map(|name| self.path.join(name)).collect();
+        let changes = self.versions.changes(&paths, settling, &|path| read_text(&file_name(path), path));
+        let has_changed = self.problem != previous_problem || !changes.is_empty();
+        for (path, change) in changes {
+            let name = file_name(&path);
+            match change {
+                FileChange::Read(text) => self.files.entry(name.clone()).or_default().update(&name, text),
+                FileChange::Removed => {
+                    self.files.remove(&name);
+                }
+            }
         }
         has_changed
     }
@@ -91,26 +98,28 @@ impl DashboardFolder {
 }
 
 impl ProvisionedFile {
-    /// Parses a text unless it is the previous one. Returns whether anything has changed.
-    fn update(&mut self, name: &str, text: Result<String, InvalidDashboard>) -> bool {
-        let version = text.as_ref().ok().map(|text| xxhash_rust::xxh3::xxh3_64(text.as_bytes()));
-        if version.is_some() && version == self.version {
-            return false;
-        }
-        self.version = version;
-        let previous_problems = std::mem::take(&mut self.problems);
-        match text.and_then(|text| Dashboard::from_yaml(name, &text)) {
+    fn update(&mut self, name: &str, text: Result<String, String>) {
+        self.problems.clear();
+        match parse(name, text) {
             Ok(dashboard) => self.last_valid = Some(dashboard),
             Err(invalid) => self.problems = invalid.problems,
         }
-        version.is_some() || self.problems != previous_problems
     }
 }
 
 /// Reads and validates one file.
 pub fn read_dashboard_file(path: &Path) -> Result<Dashboard, InvalidDashboard> {
     let name = path.display().to_string();
-    Dashboard::from_yaml(&name, &read_text(&name, path)?)
+    parse(&name, read_text(&name, path))
+}
+
+fn parse(name: &str, text: Result<String, String>) -> Result<Dashboard, InvalidDashboard> {
+    let text = text.map_err(|problem| InvalidDashboard { problems: vec![problem] })?;
+    Dashboard::from_yaml(name, &text)
+}
+
+fn file_name(path: &Path) -> String {
+    path.file_name().unwrap_or_default().to_string_lossy().into_owned()
 }
 
 /// The YAML files of a folder, sorted. Hidden names are those of editors, and of the versions of a Kubernetes volume.
@@ -131,15 +140,14 @@ fn file_names(folder: &Path) -> io::Result<Vec<String>> {
 }
 
 /// `name` stands for the file in an error, which callers of the API may see.
-fn read_text(name: &str, path: &Path) -> Result<String, InvalidDashboard> {
+fn read_text(name: &str, path: &Path) -> Result<String, String> {
     let mut text = String::new();
     let file = std::fs::File::open(path);
-    let problem = match file.and_then(|file| file.take(FILE_BYTES_MAX as u64 + 1).read_to_string(&mut text)) {
-        Ok(length) if length <= FILE_BYTES_MAX => return Ok(text),
-        Ok(_) => format!("{name}: the file is larger than {FILE_BYTES_MAX} bytes; split the dashboard"),
-        Err(error) => format!("{name}: cannot read the file: {error}"),
-    };
-    Err(InvalidDashboard { problems: vec![problem] })
+    match file.and_then(|file| file.take(FILE_BYTES_MAX as u64 + 1).read_to_string(&mut text)) {
+        Ok(length) if length <= FILE_BYTES_MAX => Ok(text),
+        Ok(_) => Err(format!("{name}: the file is larger than {FILE_BYTES_MAX} bytes; split the dashboard")),
+        Err(error) => Err(format!("{name}: cannot read the file: {error}")),
+    }
 }
 
 #[cfg(test)]

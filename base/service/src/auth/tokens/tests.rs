@@ -88,14 +88,14 @@ fn a_token_is_replaced_without_a_restart_and_without_a_gap() {
     let file = File::new(&entry(&[&old.hash]));
     let tokens = TokenFile::open(&file.path()).unwrap();
     assert!(is_known(&tokens, &old) && !is_known(&tokens, &new));
-    assert!(!tokens.reload_if_changed().unwrap(), "nothing has changed");
+    assert!(!tokens.reload_if_changed(Settling::NONE).unwrap(), "nothing has changed");
 
     file.write(&entry(&[&old.hash, &new.hash]));
-    assert!(tokens.reload_if_changed().unwrap());
+    assert!(tokens.reload_if_changed(Settling::NONE).unwrap());
     assert!(is_known(&tokens, &old) && is_known(&tokens, &new), "both while senders change over");
 
     file.write(&entry(&[&new.hash]));
-    assert!(tokens.reload_if_changed().unwrap());
+    assert!(tokens.reload_if_changed(Settling::NONE).unwrap());
     assert!(!is_known(&tokens, &old) && is_known(&tokens, &new), "the old one has ended");
 }
 
@@ -107,24 +107,24 @@ fn a_broken_or_missing_file_keeps_the_old_tokens_and_says_so_once() {
     let tokens = TokenFile::open(&file.path()).unwrap();
 
     file.write("tokens:\n  - name: gateway\n    hashs: []\n");
-    let errors = tokens.reload_if_changed().unwrap_err().to_string();
+    let errors = tokens.reload_if_changed(Settling::NONE).unwrap_err().to_string();
     assert!(errors.contains("tokens.yaml:3:5: tokens[0].hashs: unknown key (did you mean `hashes`?)"), "{errors}");
     assert!(is_known(&tokens, &token));
-    assert!(!tokens.reload_if_changed().unwrap(), "told once");
+    assert!(!tokens.reload_if_changed(Settling::NONE).unwrap(), "told once");
 
     file.write("");
-    let errors = tokens.reload_if_changed().unwrap_err().to_string();
+    let errors = tokens.reload_if_changed(Settling::NONE).unwrap_err().to_string();
     assert!(errors.contains("tokens: the key is missing"), "{errors}");
     assert!(is_known(&tokens, &token), "a file that is just being written locks nobody out");
 
     std::fs::remove_file(file.path()).unwrap();
-    assert!(tokens.reload_if_changed().is_err());
+    assert!(tokens.reload_if_changed(Settling::NONE).is_err());
     assert!(is_known(&tokens, &token), "a file that is being replaced locks nobody out");
 
     file.write(&good);
-    assert!(tokens.reload_if_changed().unwrap());
+    assert!(tokens.reload_if_changed(Settling::NONE).unwrap());
     file.write("tokens: []\n");
-    assert!(tokens.reload_if_changed().unwrap());
+    assert!(tokens.reload_if_changed(Settling::NONE).unwrap());
     assert!(!is_known(&tokens, &token), "an empty list is an answer, not a mistake");
     assert_eq!(tokens.count(), 0);
 }
@@ -135,7 +135,7 @@ fn removing_the_last_entry_revokes_its_token() {
     let file = File::new(&format!("tokens:\n{}", token.entry));
     let tokens = TokenFile::open(&file.path()).unwrap();
     file.write("# A comment.\n\ntokens:\n\n# Another.\ntokens:\n  # - name: gateway\n");
-    assert!(tokens.reload_if_changed().unwrap());
+    assert!(tokens.reload_if_changed(Settling::NONE).unwrap());
     assert!(!is_known(&tokens, &token));
 }
 
@@ -150,7 +150,7 @@ fn a_file_that_takes_the_place_of_another_of_the_same_time_and_length_is_noticed
     std::fs::write(&beside, format!("tokens:\n{}", new.entry)).unwrap();
     std::fs::File::options().write(true).open(&beside).unwrap().set_modified(modified).unwrap();
     std::fs::rename(&beside, file.path()).unwrap();
-    assert!(tokens.reload_if_changed().unwrap());
+    assert!(tokens.reload_if_changed(Settling::NONE).unwrap());
     assert!(is_known(&tokens, &new) && !is_known(&tokens, &old));
 }
 
@@ -168,9 +168,9 @@ fn a_revoked_token_is_refused_as_soon_as_the_file_can_be_read() {
             "a file that can be read",
         ))
     };
-    assert!(tokens.reload_with(passing).is_err());
+    assert!(tokens.reload_with(Settling::NONE, passing).is_err());
     assert!(is_known(&tokens, &revoked), "nobody knows yet");
-    assert!(tokens.reload_if_changed().unwrap());
+    assert!(tokens.reload_if_changed(Settling::NONE).unwrap());
     assert!(!is_known(&tokens, &revoked) && is_known(&tokens, &kept));
 }
 
@@ -193,7 +193,7 @@ fn a_file_that_everybody_may_write_is_refused() {
     }
     let tokens = TokenFile::open(&file.path()).unwrap();
     set_mode(0o666);
-    assert!(tokens.reload_if_changed().is_err(), "also while the process runs");
+    assert!(tokens.reload_if_changed(Settling::NONE).is_err(), "also while the process runs");
     assert!(is_known(&tokens, &token));
 }
 

@@ -13,7 +13,7 @@ impl Folder {
     fn new(config: &str) -> Folder {
         let folder = tempfile::tempdir().unwrap();
         let finder = Finder::new(vec![folder.path().join("prometheus.yml")], Shard::ONLY, &MemoryBudget::new(0));
-        let folder = Folder { folder, finder };
+        let folder = Folder { folder, finder: Finder { settling: Settling::NONE, ..finder } };
         folder.write("prometheus.yml", config);
         folder
     }

@@ -1,55 +1,58 @@
 //! `file_sd_configs`: the targets in the files that match a pattern. A file with an error keeps its last valid targets.
 
-use crate::config::{self, FileStamp};
+use crate::config;
 use discovery::TargetLabels;
+use service::reload::{FileChange, FileSet, Settling};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 pub(super) struct TargetFiles {
     pattern: PathBuf,
+    versions: FileSet,
     files: BTreeMap<PathBuf, TargetFile>,
 }
 
 #[derive(Default)]
 struct TargetFile {
-    /// `None` makes it be read again.
-    stamp: Option<FileStamp>,
+    is_reported: bool,
     targets: Vec<TargetLabels>,
     error: Option<String>,
 }
 
 impl TargetFiles {
     pub(super) fn new(pattern: PathBuf) -> TargetFiles {
-        TargetFiles { pattern, files: BTreeMap::new() }
+        let versions = FileSet::new(vec![config::parent_folder(&pattern).to_owned()]);
+        TargetFiles { pattern, versions, files: BTreeMap::new() }
     }
 
     /// Reads the files that have changed, and calls `each` with their paths and their targets.
-    pub(super) fn take_changes(&mut self, each: &mut dyn FnMut(String, Vec<TargetLabels>)) {
-        let mut earlier = std::mem::take(&mut self.files);
-        for path in config::matching(&self.pattern) {
-            let mut file = earlier.remove(&path).unwrap_or_default();
-            // Taken first, so that a file that changes while it is read is read again.
-            let stamp = Some(FileStamp::new(&path));
-            if stamp != file.stamp {
-                file.stamp = stamp;
-                file.error = config::load_targets(&path).map(|targets| file.targets = targets).err();
-                let key = path.display().to_string();
-                let mut targets = file.targets.clone();
-                for labels in &mut targets {
-                    labels.push(("__meta_filepath".to_owned(), key.clone()));
-                }
-                each(key, targets);
-            }
-            self.files.insert(path, file);
+    pub(super) fn take_changes(&mut self, settling: Settling, each: &mut dyn FnMut(String, Vec<TargetLabels>)) {
+        let paths = config::matching(&self.pattern);
+        for (path, change) in self.versions.changes(&paths, settling, &config::read_text) {
+            let FileChange::Read(text) = change else {
+                self.files.remove(&path);
+                each(path.display().to_string(), Vec::new());
+                continue;
+            };
+            let targets = text.and_then(|text| config::parse_targets(&path, &text));
+            let file = self.files.entry(path).or_default();
+            file.error = targets.map(|targets| file.targets = targets).err();
+            file.is_reported = false;
         }
-        for removed in earlier.keys() {
-            each(removed.display().to_string(), Vec::new());
+        for (path, file) in self.files.iter_mut().filter(|(_, file)| !file.is_reported) {
+            file.is_reported = true;
+            let key = path.display().to_string();
+            let mut targets = file.targets.clone();
+            for labels in &mut targets {
+                labels.push(("__meta_filepath".to_owned(), key.clone()));
+            }
+            each(key, targets);
         }
     }
 
     pub(super) fn rewind(&mut self) {
         for file in self.files.values_mut() {
-            file.stamp = None;
+            file.is_reported = false;
         }
     }
 

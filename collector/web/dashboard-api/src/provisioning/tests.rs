@@ -17,14 +17,14 @@ fn a_broken_file_keeps_its_last_version_and_harms_no_other() {
     write("b.yml", "name: B");
     write(".b.yml", "name: Hidden");
     write("README.md", "# Dashboards");
-    assert!(folder.reload());
-    assert!(!folder.reload());
+    assert!(folder.reload(Settling::NONE));
+    assert!(!folder.reload(Settling::NONE));
     assert_eq!(state(&folder), (vec!["a.yaml A 1h".to_owned(), "b.yml B 1h".to_owned()], vec![]));
 
     write("a.yaml", "name: A\nsince: never");
     write("b.yml", "name: B\nsince: 2h");
     write("c.yaml", "name: B");
-    assert!(folder.reload());
+    assert!(folder.reload(Settling::NONE));
     let (dashboards, problems) = state(&folder);
     assert_eq!(dashboards, ["a.yaml A 1h", "b.yml B 2h"]);
     assert!(problems[0].starts_with("a.yaml:2:8: since must be"), "{problems:?}");
@@ -32,12 +32,12 @@ fn a_broken_file_keeps_its_last_version_and_harms_no_other() {
 
     fs::remove_file(dir.path().join("a.yaml")).unwrap();
     fs::remove_file(dir.path().join("b.yml")).unwrap();
-    assert!(folder.reload());
+    assert!(folder.reload(Settling::NONE));
     assert_eq!(state(&folder), (vec!["c.yaml B 1h".to_owned()], vec![]));
 
     drop(dir);
-    assert!(folder.reload());
-    assert!(!folder.reload(), "the same error is no change");
+    assert!(folder.reload(Settling::NONE));
+    assert!(!folder.reload(Settling::NONE), "the same error is no change");
     let (dashboards, problems) = state(&folder);
     assert_eq!(dashboards, ["c.yaml B 1h"]);
     assert!(problems[0].starts_with("cannot list the folder"), "{problems:?}");

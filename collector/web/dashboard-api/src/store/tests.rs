@@ -107,7 +107,7 @@ fn a_provisioned_dashboard_is_read_only_and_its_copy_is_not() {
     let shop = author("shop");
     pin(&store, "결제", "hidden").unwrap();
     let mut folder = DashboardFolder::new(dir.path().to_owned(), shop.tenant.clone());
-    folder.reload();
+    folder.reload(service::reload::Settling::NONE);
     store.provision(&folder);
     assert_eq!(
         store.list(&shop.tenant).problems,
