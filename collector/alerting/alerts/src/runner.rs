@@ -9,6 +9,7 @@
 mod leadership;
 mod lease;
 mod published;
+mod recorder;
 mod saved;
 mod watcher;
 
@@ -23,14 +24,16 @@ use executor::QueryGuard;
 use leadership::HandOver;
 use live_series::LiveSeries;
 use metric_store::MetricStore;
-use pipeline::{Ingest, TenantDirectory};
+use pipeline::{Ingest, RecordedSamples, TenantDirectory};
 use promql::{Engine, PromqlError, Query, QueryOutput, Settings};
 use published::{FileText, PublishedState};
 use record_store::RecordStore;
+use recorder::Recorder;
 use rules::{ALERT_STATE_FORMAT, External, Querier, RESEND_INTERVAL, Records, RuleFile, RuleSet, Slo};
 use service::limits::RELOAD_INTERVAL;
 use service::reload::Settling;
 use service::{StopFlag, timers};
+use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -99,7 +102,7 @@ pub struct Runners {
 /// Evaluates a group of any tenant, and passes its alerts on.
 #[derive(Clone)]
 struct Evaluator {
-    fleet: Arc<LiveSeries>,
+    recorder: Recorder,
     history: Arc<MetricStore>,
     ingest: Arc<Ingest>,
     logs: Arc<RecordStore>,
@@ -229,8 +232,9 @@ impl RulesRunner {
             AlertFile { file, is_unsaved: false, is_save_failing: false }
         };
         let memory_bytes = budget.limit_bytes() / MEMORY_SHARE_OF_BUDGET;
+        let recorder = Recorder { ingest: ingest.clone(), fleet, history: history.clone(), in_flight: Arc::default() };
         let evaluator = Evaluator {
-            fleet,
+            recorder,
             history,
             ingest,
             logs,
@@ -453,7 +457,6 @@ impl Evaluator {
         tenant: TenantId,
         stop: &StopFlag,
     ) -> Option<(AlertBatch, bool)> {
-        let fleet = &self.fleet;
         let history = &self.history;
         let clock = &self.clock;
         let memory = &self.memory;
@@ -467,16 +470,27 @@ impl Evaluator {
             spans,
             tenant: Some(tenant),
             environment: None,
-            ingestion_rules: Some(self.ingest.active_rules()),
             guard: &|| guard(self.search_timeout),
         };
         let timeout = self.promql_timeout;
         let receivers = &self.receivers;
-        let querier = StoreQuerier { history, tenant, clock, guard: &guard, timeout, records, receivers };
+        let recorded = RefCell::new(RecordedSamples::default());
+        let recorder = &self.recorder;
+        let querier = StoreQuerier {
+            history,
+            tenant,
+            clock,
+            guard: &guard,
+            timeout,
+            records,
+            receivers,
+            recorder,
+            recorded: &recorded,
+        };
         let begun = clock.monotonic();
-        let evaluated = rules.evaluate(index, clock.now().as_millis(), &querier, &mut |work| {
-            fleet.still(|| history.write(tenant, |sink| work(sink)));
-        });
+        let evaluated =
+            rules.evaluate(index, clock.now().as_millis(), &querier, &mut |work| work(&mut *recorded.borrow_mut()));
+        recorder.store(tenant, &recorded.take());
         // Cancelled queries are no failures, and their results are neither saved nor sent.
         if stop.is_set() {
             return None;
@@ -526,6 +540,9 @@ struct StoreQuerier<'a> {
     timeout: Duration,
     records: StoredRecords<'a>,
     receivers: &'a AlertReceivers,
+    recorder: &'a Recorder,
+    /// The samples of the group that are not stored yet. They share one sync, unless a rule reads them.
+    recorded: &'a RefCell<RecordedSamples>,
 }
 
 impl Querier for StoreQuerier<'_> {
@@ -546,6 +563,9 @@ impl Querier for StoreQuerier<'_> {
     }
 
     fn ask(&self, query: &Query, time_ms: i64) -> Result<QueryOutput, PromqlError> {
+        if recorder::may_read(query, &self.recorded.borrow()) {
+            self.recorder.store(self.tenant, &self.recorded.take());
+        }
         self.evaluate(&self.history.snapshot(self.tenant), query, time_ms)
     }
 

@@ -6,7 +6,6 @@
 use basics::{MemoryBudget, TenantId, Timestamp, error_chain};
 use executor::{ArrivalCursor, Cell, CutShort, PipelineRequest, PipelineRows, QueryGuard, RangeRequest, RuleRequest};
 use executor::{Sequences, SlidingRequest, Windows};
-use ingest_rules::ActiveRules;
 use logql::RangeResults;
 use model::{Amount, AmountKind, Environment, Filter, Signal, Value};
 use promql::{Engine, Settings, Steps};
@@ -26,8 +25,6 @@ pub struct StoredRecords<'a> {
     pub tenant: Option<TenantId>,
     /// Limits a preview to one environment. Live rules see all.
     pub environment: Option<&'a Environment>,
-    /// Tells whether records may be sampled. A preview has none, since it shows no annotations.
-    pub ingestion_rules: Option<&'a ActiveRules>,
     /// Makes the guard of each search.
     pub guard: &'a (dyn Fn() -> QueryGuard + Sync),
 }
@@ -39,14 +36,7 @@ impl StoredRecords<'_> {
         let spans = RecordStore::new(Signal::Spans);
         let clock = Arc::new(service::SystemClock::new());
         let guard = || QueryGuard::new(clock.clone(), Duration::MAX, Arc::default(), MemoryBudget::new(u64::MAX / 2));
-        work(&StoredRecords {
-            logs: &logs,
-            spans: &spans,
-            tenant: None,
-            environment: None,
-            ingestion_rules: None,
-            guard: &guard,
-        })
+        work(&StoredRecords { logs: &logs, spans: &spans, tenant: None, environment: None, guard: &guard })
     }
 
     fn snapshot(&self, signal: Signal) -> Snapshot {
@@ -55,12 +45,6 @@ impl StoredRecords<'_> {
             Signal::Spans => self.spans,
         };
         store.snapshot_for(self.tenant).in_environment(self.environment)
-    }
-
-    fn may_have_sampled(&self, snapshot: &Snapshot, guard: &QueryGuard) -> bool {
-        let Some(tenant) = self.tenant else { return false };
-        let Some(rules) = self.ingestion_rules else { return false };
-        rules.may_have_sampled(tenant, snapshot.signal(), || executor::has_any_sampled(snapshot, guard))
     }
 }
 
@@ -90,7 +74,12 @@ impl Records for StoredRecords<'_> {
         if response.has_more && table.rows.len() <= SEARCH_ROWS_MAX {
             return Err(RuleError::Limit("the search has too many matches for `context`; remove that pipe".to_owned()));
         }
-        Ok(Table { groups: result.groups, is_approximate: response.is_approximate, ..table })
+        Ok(Table {
+            groups: result.groups,
+            is_approximate: response.is_approximate,
+            is_sampled: result.is_sampled,
+            ..table
+        })
     }
 
     fn slide(
@@ -121,51 +110,42 @@ impl Records for StoredRecords<'_> {
             count: u32::try_from((last_ms - first_ms) / step_ms + 1).unwrap_or(u32::MAX),
             length: Duration::ZERO,
         };
-        let counts = metric
-            .query
-            .ranges
-            .iter()
-            .map(|range| {
-                let counted = executor::count_range(&snapshot, RangeRequest::new(range, windows), &guard);
-                let counted = counted.map_err(|error| RuleError::Store(error_chain(&error)))?;
-                counted.cut_short.map_or(Ok(counted), |reason| Err(incomplete(reason)))
-            })
-            .collect::<Result<Vec<_>, _>>()?;
+        let mut counts = Vec::new();
+        let mut is_sampled = false;
+        for range in &metric.query.ranges {
+            let request = RangeRequest::new(range, windows);
+            let counted = if is_range_sampled(&snapshot, request, &guard) {
+                is_sampled = true;
+                executor::count_weighted_range(&snapshot, request, &guard)
+            } else {
+                executor::count_range(&snapshot, request, &guard)
+            };
+            let counted = counted.map_err(|error| RuleError::Store(error_chain(&error)))?;
+            if let Some(reason) = counted.cut_short {
+                return Err(incomplete(reason));
+            }
+            counts.push(counted);
+        }
         let source = RangeResults { ranges: counts.iter().map(|count| &count.series[..]).collect(), first_ms, step_ms };
         let watch = guard.for_series();
         let settings = Settings { lookback_ms: 1, ..Settings::default() };
         let engine = Engine { source: &source, watch: &watch, workers: &watch, settings: &settings };
         let is_approximate = counts.iter().any(|count| count.is_approximate);
         match engine.range(&metric.promql, steps)?.value {
-            promql::Value::Matrix(series) => Ok(LogSeries { series, is_approximate }),
+            promql::Value::Matrix(series) => Ok(LogSeries { series, is_approximate, is_sampled }),
             promql::Value::Scalar { .. } | promql::Value::Text { .. } | promql::Value::Vector(_) => {
                 unreachable!("a range query gives a matrix")
             }
         }
     }
+}
 
-    fn is_search_sampled(&self, request: &SearchRequest) -> bool {
-        let guard = (self.guard)();
-        let snapshot = self.snapshot(request.signal);
-        self.may_have_sampled(&snapshot, &guard)
-            && executor::is_sampled(&snapshot, &request.filter, request.range, &guard)
-    }
-
-    fn is_log_metric_sampled(&self, metric: &LogMetric, time_ms: i64) -> bool {
-        let guard = (self.guard)();
-        let snapshot = self.snapshot(Signal::Logs);
-        if !self.may_have_sampled(&snapshot, &guard) {
-            return false;
-        }
-        let first_end = Timestamp::from_millis(time_ms);
-        let step = Windows { first_end, step: Duration::from_secs(1), count: 1, length: Duration::ZERO };
-        metric.query.ranges.iter().any(|query| {
-            let range = RangeRequest::new(query, step).windows.range();
-            let keys = executor::label_keys(&snapshot, query.logs.stored_labels(), range, &guard);
-            let filter = keys.map_or(Filter::All, |keys| query.logs.plan(&keys).filter);
-            executor::is_sampled(&snapshot, &filter, range, &guard)
-        })
-    }
+/// Whether some of the lines that a range aggregation is about were sampled.
+fn is_range_sampled(snapshot: &Snapshot, request: RangeRequest<'_>, guard: &QueryGuard) -> bool {
+    let range = request.windows.range();
+    let keys = executor::label_keys(snapshot, request.logs.stored_labels(), range, guard);
+    let filter = keys.map_or(Filter::All, |keys| request.logs.plan(&keys).filter);
+    executor::is_sampled(snapshot, &filter, range, guard)
 }
 
 fn to_executor_arrivals(arrivals: &Arrivals) -> executor::Arrivals {

@@ -24,9 +24,9 @@ const ACTIVE_SINCE: &str = "ALERTS_FOR_STATE";
 const APPROXIMATE: &str = "approximate";
 const APPROXIMATE_TEXT: &str =
     "Quantiles and distinct counts are within 1%. Raise collector.query.memory for exact values.";
-/// The annotation of an alert over records of which ingestion rules keep only a share.
+/// The annotation of an alert over records of which only a share is kept.
 pub const SAMPLED: &str = "sampled";
-const SAMPLED_TEXT: &str = "Ingestion rules keep only a share of some records of this query, so counts may be too low.";
+const SAMPLED_TEXT: &str = "Only a share of some records of this query is kept, so its value may be an estimate.";
 /// A restored alert that should have fired this long ago starts over: the process was down for at least that long.
 const ABSENCE_MAX_MS: i64 = 3_600_000;
 /// Senders need time to deliver again after a restart. Restored alerts wait this long for their series, or two
@@ -73,7 +73,7 @@ pub(crate) struct RuleState {
     late_error: Option<String>,
     /// Its last result had estimates.
     is_approximate: bool,
-    /// Its last result was from a sample of the records. That takes a further search, so it is only found out for alerts.
+    /// Its last result was from a sample of the records.
     is_sampled: bool,
 }
 
@@ -458,8 +458,6 @@ impl RuleState {
             }
             self.late_error = evaluated.err().map(|reason| format!("late records were not evaluated: {reason}"));
         }
-        let may_alert = table.as_ref().is_ok_and(|table| !table.rows.is_empty()) || !self.history.alerts.is_empty();
-        self.is_sampled = may_alert && self.is_alerting() && records.is_search_sampled(&request);
         let ended = querier.monotonic();
         let took = ended.saturating_sub(begun);
         self.rests_until = if took > SLOW_SEARCH { ended + took * REST_FACTOR } else { Duration::ZERO };
@@ -469,6 +467,7 @@ impl RuleState {
         }
         let table = table?;
         self.is_approximate = table.is_approximate;
+        self.is_sampled = table.is_sampled;
         let mut points = search.points(&table, time_ms)?;
         points.retain(|point| matches!(self.rule.kind, RuleKind::Record(_)) || search.raises_alert(point.value));
         self.history.late.add_to(&mut points, time_ms);
@@ -479,16 +478,11 @@ impl RuleState {
         let Some(records) = querier.records() else { return Ok(Vec::new()) };
         let result = records.log_metric(metric, Steps { first_ms: time_ms, last_ms: time_ms, step_ms: 1_000 })?;
         self.is_approximate = result.is_approximate;
+        self.is_sampled = result.is_sampled;
         let points = result.series.into_iter().filter_map(|series| {
             Some(Point { value: *series.samples.values.first()?, labels: series.labels, time_ms, histogram: None })
         });
-        let points: Vec<Point> = points.collect();
-        self.is_sampled = !points.is_empty() && self.is_alerting() && records.is_log_metric_sampled(metric, time_ms);
-        Ok(points)
-    }
-
-    fn is_alerting(&self) -> bool {
-        matches!(self.rule.kind, RuleKind::Alert(_))
+        Ok(points.collect())
     }
 
     fn annotations(&self, rule: &AlertRule, point: &Point, expander: &mut Expander<'_>) -> Vec<(String, String)> {

@@ -5,6 +5,7 @@
 //!
 //! Always true:
 //! - a record counts in the windows of its own time, however [`late`] it arrives;
+//! - a sampled record counts as the number of records that it stands for;
 //! - a group that has fallen silent counts 0 for a while ([`silence`]);
 //! - an incomplete result is an error, so it resolves no alert;
 //! - label names are those that Prometheus and Alertmanager have always accepted: `order.type` is `order_type`.
@@ -64,12 +65,6 @@ pub trait Records {
     /// # Errors
     /// Why not all lines were counted.
     fn log_metric(&self, metric: &LogMetric, steps: Steps) -> Result<LogSeries, RuleError>;
-
-    /// Whether ingestion rules have kept only a share of the records that a search is about.
-    fn is_search_sampled(&self, request: &SearchRequest) -> bool;
-
-    /// Like [`Records::is_search_sampled`], for a metric query in LogQL at a time in milliseconds.
-    fn is_log_metric_sampled(&self, metric: &LogMetric, time_ms: i64) -> bool;
 }
 
 /// The result of a metric query in LogQL.
@@ -79,6 +74,8 @@ pub struct LogSeries {
     pub series: Vec<Series>,
     /// True when quantiles are estimates, within 1 %.
     pub is_approximate: bool,
+    /// True when some of the lines that it is about were sampled.
+    pub is_sampled: bool,
 }
 
 /// One evaluation of a search.
@@ -127,6 +124,8 @@ pub struct Table {
     pub groups: Vec<GroupTexts>,
     /// True when quantiles or distinct counts are estimates, within 1 %.
     pub is_approximate: bool,
+    /// True when some of the records that it is about were sampled. [`Records::slide`] does not tell.
+    pub is_sampled: bool,
 }
 
 /// One value of a row.

@@ -13,7 +13,7 @@ use model::limits::HISTOGRAM_BUCKETS_MAX;
 use model::{ResetHint, STALE, is_stale};
 
 /// The schema of a histogram with custom bounds.
-const CUSTOM_SCHEMA: i32 = -53;
+pub(super) const CUSTOM_SCHEMA: i32 = -53;
 /// The fields of the spans, of the differences between integer counts, and of float counts.
 const SIDES: [(Sign, [u32; 3]); 2] = [
     (Sign::Positive, [field_of::POSITIVE_SPANS, field_of::POSITIVE_DELTAS, field_of::POSITIVE_COUNTS]),

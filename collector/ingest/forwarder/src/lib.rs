@@ -212,7 +212,7 @@ impl Forwarder {
         let is_meant = self.tenants.is_empty() || tenant.as_ref().is_some_and(|tenant| self.tenants.contains(tenant));
         if request.is_empty() {
             self.note_skipped(1, "its entry in the log cannot be read");
-        } else if is_meant {
+        } else if is_meant && !request.is_recorded() {
             match self.send(&request, shutdown).await {
                 FinalOutcome::Taken => {}
                 FinalOutcome::Left => return false,

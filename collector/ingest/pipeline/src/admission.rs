@@ -422,14 +422,19 @@ impl Ingest {
             message = normalized;
             is_rewritten = true;
         }
-        let rules = self.rules(tenant);
+        // What rules record is made of data that has been masked and charged.
+        let is_recorded = protocol == Protocol::Rule;
+        let rules = if is_recorded { None } else { self.rules(tenant) };
         if rules.is_none() {
             let held = reservation.bytes();
             self.grow(&mut reservation, held + validation.decoding_bytes)?;
         }
         // Only requests about to be stored are charged. Masking comes later, so that a tenant over its quota costs little.
         let cost = Cost { bytes: plain_bytes, records: u64::from(validation.received) };
-        self.quotas.take(tenant, cost, self.log.clock.monotonic())?;
+        let cost = if is_recorded { Cost { bytes: 0, records: 0 } } else { cost };
+        if !is_recorded {
+            self.quotas.take(tenant, cost, self.log.clock.monotonic())?;
+        }
 
         let for_sender = message_for_sender(self.signal, &validation, &json_remarks);
         let request = ValidatedRequest { format, coding, raw, message, validation };
@@ -557,6 +562,7 @@ impl Ingest {
         pending.entry_bytes = slices.iter().map(|slice| slice.len() as u64).sum();
         let tenant = pending.tenant;
         let bytes = pending.message.len() as u64;
+        let is_read_at_once = sums.protocol == Some(Protocol::Rule);
         let booking = match key {
             Some(key) if entry.may_be_duplicate => {
                 pending.duplicate_check =
@@ -579,6 +585,7 @@ impl Ingest {
             bytes,
             key,
             masked_key,
+            is_read_at_once,
         };
         let quotas = self.quotas.clone();
         // The response can be given in two ways, which share it: later by the log, or immediately when the log refuses
@@ -680,13 +687,14 @@ fn queue_durable(
         Some(in_flight.end(Some(known)))
     };
     let log = in_flight.log.clone();
+    let is_read_at_once = in_flight.is_read_at_once;
     let on_verdict = move |verdict: Option<&SeriesVerdict>| {
         let receipt = in_flight.amend(receipt, verdict);
         let waiters = waiters.unwrap_or_else(|| in_flight.end(None));
         respond_when_safe(in_flight, position, receipt, done, waiters);
     };
     let may_reach_limit = pending.claim.as_ref().is_some_and(|claim| claim.may_reach_limit);
-    if is_fed && (may_reach_limit || log.queue.stores_at_once(&pending)) {
+    if is_fed && (may_reach_limit || is_read_at_once || log.queue.stores_at_once(&pending)) {
         log.queue.push(PendingRequest { on_verdict: Some(Box::new(on_verdict)), ..pending });
     } else {
         log.queue.push(pending);
@@ -731,6 +739,8 @@ struct InFlightRequest {
     bytes: u64,
     key: Option<RequestKey>,
     masked_key: Option<RequestKey>,
+    /// The response waits until queries have the records, because the next rule may read them.
+    is_read_at_once: bool,
 }
 
 impl InFlightRequest {

@@ -25,6 +25,8 @@ pub enum Protocol {
     Scrape,
     /// `outrigger send`.
     File,
+    /// The samples that rules record.
+    Rule,
 }
 
 impl Protocol {
@@ -39,6 +41,7 @@ impl Protocol {
             Protocol::Syslog => "syslog",
             Protocol::Scrape => "scrape",
             Protocol::File => "file",
+            Protocol::Rule => "rule",
         }
     }
 }

@@ -125,3 +125,5 @@ pub(crate) const RECORD_READER_STEP_BYTES: usize = 4 << 20;
 
 /// Rewriting the Kubernetes events of one request takes at most this part of the memory budget. Beyond it, they are stored as sent.
 pub(crate) const EVENTS_SHARE_OF_BUDGET: u64 = 2;
+/// The samples that rules record are admitted in requests of about this size.
+pub(crate) const RECORDED_REQUEST_BYTES: usize = 256 * 1024;

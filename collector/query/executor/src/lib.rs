@@ -53,8 +53,8 @@ pub use filter::{CutShort, Fetches, Job, QueryError, QueryGuard, SeriesGuard, Wo
 pub use histogram::{HistogramBucket, HistogramRequest, HistogramResult, histogram};
 pub use limits::{SPANSET_SPANS_MAX, TRACE_SERIES_MAX};
 pub use lines::{
-    CountRequest, CountResult, LineSteps, LinesRequest, RangeRequest, Windows, count_lines, count_range, label_keys,
-    lines,
+    CountRequest, CountResult, LineSteps, LinesRequest, RangeRequest, Windows, count_lines, count_range,
+    count_weighted_range, label_keys, lines,
 };
 pub use matching::{MatchingRequest, MatchingResult, matching};
 pub use patterns::{PatternFacts, PatternsRequest, PatternsResult, patterns};

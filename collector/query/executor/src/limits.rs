@@ -106,3 +106,5 @@ pub(crate) const SAMPLED_GROUPS_MAX: usize = 1_000;
 pub(crate) const SAMPLING_PROBE_MAX: std::time::Duration = std::time::Duration::from_secs(1);
 /// With more `parse` pipes, records are fetched from a database. Each may read what the others have made, so their SQL can double with each.
 pub(crate) const SUMMARIZED_PARSERS_MAX: usize = 3;
+/// Sampling rates whose lines a rule in LogQL counts apart, with a scan for each. Of more, neighbours share their mean weight.
+pub(crate) const SAMPLING_RATES_MAX: usize = 16;

@@ -13,10 +13,12 @@ mod keys;
 mod label_columns;
 mod label_sources;
 mod summary;
+mod weighted;
 mod windows;
 
 pub use count::{CountRequest, CountResult, RangeRequest, count_lines, count_range};
 pub use keys::label_keys;
+pub use weighted::count_weighted_range;
 pub use windows::Windows;
 
 use crate::limits::{FORWARD_SHARES, RESPONSE_COPIES};

@@ -44,6 +44,7 @@ mod summary;
 mod tally;
 mod top;
 mod view;
+mod weights;
 
 pub use cell::Cell;
 pub(crate) use context::{ContextCollector, Sides};
@@ -155,32 +156,25 @@ pub fn pipeline(
     request: &PipelineRequest,
     guard: &QueryGuard,
 ) -> Result<PipelineResult, QueryError> {
-    run(snapshot, request, ArrivalBounds::default(), None, &mut |_, _, _| Ok(()), guard)
+    let input = PipelineInput { snapshot, request, arrived: ArrivalBounds::default(), stop: None, is_weighted: false };
+    run(&input, &mut |_, _, _| Ok(()), guard)
 }
 
 /// Changes the groups of a `stats` after the scan.
 type Regroup<'a> = dyn FnMut(&mut Stats, &QueryGuard, &mut HeldMemory<'_>) -> Result<(), Stop> + 'a;
 
-/// `stop` says why `arrived` is incomplete. `regroup` applies if the records go into a `stats`.
-fn run(
-    snapshot: &Snapshot,
-    request: &PipelineRequest,
-    arrived: ArrivalBounds,
-    stop: Option<Stop>,
-    regroup: &mut Regroup<'_>,
-    guard: &QueryGuard,
-) -> Result<PipelineResult, QueryError> {
-    let input = PipelineInput { snapshot, request, arrived, stop };
-    let (mut result, mut next) = run_once(&input, Precision::Exact, regroup, guard)?;
+/// `regroup` applies if the records go into a `stats`.
+fn run(input: &PipelineInput<'_>, regroup: &mut Regroup<'_>, guard: &QueryGuard) -> Result<PipelineResult, QueryError> {
+    let (mut result, mut next) = run_once(input, Precision::Exact, regroup, guard)?;
     if let Some(precision) = next {
         // The incomplete result holds the memory that the next scan needs.
         let work = result.work;
         drop(result);
-        (result, next) = run_once(&input, precision, regroup, guard)?;
+        (result, next) = run_once(input, precision, regroup, guard)?;
         result.work = result.work.after(work);
     }
     if let Some(precision) = next {
-        let (recounted, _) = run_once(&input, precision, regroup, guard)?;
+        let (recounted, _) = run_once(input, precision, regroup, guard)?;
         let work = recounted.work.after(result.work);
         // If time has run out, the counts of the sketch are better than those of a part of the records. They are too low.
         if recounted.cut_short == result.cut_short {
@@ -198,7 +192,10 @@ struct PipelineInput<'a> {
     snapshot: &'a Snapshot,
     request: &'a PipelineRequest,
     arrived: ArrivalBounds,
+    /// Why `arrived` is incomplete.
     stop: Option<Stop>,
+    /// Patterns count sampled records by their [`weights`].
+    is_weighted: bool,
 }
 
 /// Scans the records once. Also returns the precision with which another scan would give a better result.
@@ -208,8 +205,8 @@ fn run_once(
     regroup: &mut Regroup<'_>,
     guard: &QueryGuard,
 ) -> Result<(PipelineResult, Option<Precision>), QueryError> {
-    let PipelineInput { snapshot, request, stop, .. } = *input;
-    let mut plan = Plan { precision, ..Plan::new(request)? };
+    let PipelineInput { snapshot, request, stop, is_weighted, .. } = *input;
+    let mut plan = Plan { precision, is_weighted, ..Plan::new(request)? };
     let mut scan =
         Scan::from_arrivals(snapshot, &plan.filter, Window::from_range(request.range), input.arrived.clone(), guard)?;
     let (targets, mut progress) = gather::gather(&mut scan, &mut plan, request, guard)?;
@@ -283,6 +280,7 @@ struct Plan {
     /// One more than is shown, which tells whether there are more.
     rows_max: usize,
     precision: Precision,
+    is_weighted: bool,
 }
 
 impl Plan {
@@ -295,6 +293,7 @@ impl Plan {
             rest: Vec::new(),
             rows_max: request.rows_max.saturating_add(1),
             precision: Precision::Exact,
+            is_weighted: false,
         };
         let mut pipes = request.pipes.iter();
         for pipe in pipes.by_ref() {

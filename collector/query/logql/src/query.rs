@@ -114,7 +114,7 @@ pub enum Statistic {
 
 impl RangeFunction {
     /// True when the figure of several series together is the sum of their figures.
-    pub(crate) fn is_additive(self) -> bool {
+    pub fn is_additive(self) -> bool {
         !matches!(self, RangeFunction::Average | RangeFunction::Min | RangeFunction::Max | RangeFunction::OfEach(_))
     }
 }

@@ -126,7 +126,7 @@ fn respond(ctx: &QueryContext<'_>, params: RulesCheckParams, tenant: &str) -> Re
     let logs = &*state.logs.store;
     let spans = &*state.spans.store;
     let environment = state.environment.as_ref();
-    let records = StoredRecords { logs, spans, tenant: ctx.tenant, environment, ingestion_rules: None, guard: &guard };
+    let records = StoredRecords { logs, spans, tenant: ctx.tenant, environment, guard: &guard };
     let stored = StoredData { state, records };
     let backtest = Backtest { files: &files, start_ms, end_ms, step_min };
     let mut outcomes = Vec::new();

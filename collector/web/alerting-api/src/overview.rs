@@ -352,7 +352,7 @@ fn curves(ctx: &QueryContext<'_>, params: CurveParams) -> Result<BufferedRespons
     let guard = parking_lot::Mutex::new(ctx.guard.later(Duration::ZERO));
     let guard = || guard.lock().later(Duration::ZERO);
     let environment = ctx.state.environment.as_ref();
-    let records = StoredRecords { logs, spans, tenant: ctx.tenant, environment, ingestion_rules: None, guard: &guard };
+    let records = StoredRecords { logs, spans, tenant: ctx.tenant, environment, guard: &guard };
     let is_wanted = |set: &LabelSet| {
         labels
             .as_ref()

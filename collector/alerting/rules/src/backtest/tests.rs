@@ -50,14 +50,6 @@ impl Archive for StoredData {
 }
 
 impl crate::Records for StoredData {
-    fn is_search_sampled(&self, _: &crate::SearchRequest) -> bool {
-        false
-    }
-
-    fn is_log_metric_sampled(&self, _: &crate::LogMetric, _: i64) -> bool {
-        false
-    }
-
     fn newest_sequences(&self, _: model::Signal) -> Option<crate::Sequences> {
         None
     }

@@ -85,14 +85,6 @@ impl Records for Store {
     fn log_metric(&self, _: &LogMetric, _: Steps) -> Result<LogSeries, RuleError> {
         panic!("these rules are searches")
     }
-
-    fn is_search_sampled(&self, _: &SearchRequest) -> bool {
-        false
-    }
-
-    fn is_log_metric_sampled(&self, _: &LogMetric, _: i64) -> bool {
-        panic!("these rules are searches")
-    }
 }
 
 impl Querier for Store {

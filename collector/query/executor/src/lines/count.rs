@@ -58,7 +58,7 @@ pub struct CountResult {
     /// What it took.
     pub work: Work,
     /// Held as long as the series are.
-    _memory: Vec<Reservation>,
+    pub(super) memory: Vec<Reservation>,
 }
 
 /// A range aggregation that has not been planned.
@@ -92,6 +92,16 @@ pub fn count_range(
     request: RangeRequest<'_>,
     guard: &QueryGuard,
 ) -> Result<CountResult, QueryError> {
+    count_range_among(snapshot, request, None, guard)
+}
+
+/// Like [`count_range`], for the records that also match a filter.
+pub(super) fn count_range_among(
+    snapshot: &Snapshot,
+    request: RangeRequest<'_>,
+    among: Option<Filter>,
+    guard: &QueryGuard,
+) -> Result<CountResult, QueryError> {
     let RangeRequest { logs, grouping, function, windows, range } = request;
     let mut labels = logs.stored_labels();
     if let Grouping::By(names) = grouping {
@@ -103,6 +113,9 @@ pub fn count_range(
         Err(stop) => return Ok(CountResult { cut_short: Some(stop.cut_short()?), ..CountResult::default() }),
     };
     let mut plan = logs.plan(&keys);
+    if let Some(among) = among {
+        plan.filter = Filter::And(vec![plan.filter, among]);
+    }
     if matches!(function, RangeFunction::Count | RangeFunction::Rate) {
         plan.keep_steps_for_counting(grouping);
     }
@@ -168,7 +181,7 @@ fn count_once(
     });
     let stop = Stop::first([progress.stop, finished.err()]);
     result.cut_short = scan.cut_short(stop)?;
-    Ok((CountResult { work: scan.sources.work(), _memory: progress.memory, ..result }, stop))
+    Ok((CountResult { work: scan.sources.work(), memory: progress.memory, ..result }, stop))
 }
 
 /// Joins the tables of the workers, and adds up the windows.

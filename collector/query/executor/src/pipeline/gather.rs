@@ -53,6 +53,7 @@ pub(super) fn gather(
         rate_range: rate_range(scan.range(), request.now),
         tables: Tables::default(),
         precision: &plan.precision,
+        is_weighted: plan.is_weighted,
         candidates: Arc::default(),
     };
     let mut targets = Vec::new();
@@ -158,13 +159,17 @@ struct TargetTemplate<'a> {
     rate_range: Option<TimeRange>,
     tables: Tables,
     precision: &'a Precision,
+    is_weighted: bool,
     candidates: Arc<Mutex<CandidatePool>>,
 }
 
 impl TargetTemplate<'_> {
     fn target(&self) -> Result<Target, QueryError> {
         let Some((pipe, behind)) = self.pipes.split_first() else { return Ok(newest_target(self.rows_max)) };
-        if let Some(groups) = groups_for_pipe(pipe, self.rate_range)? {
+        if let Some(mut groups) = groups_for_pipe(pipe, self.rate_range)? {
+            if let Groups::Patterns(patterns) = &mut groups {
+                patterns.is_weighted = self.is_weighted;
+            }
             return Ok(Target::Groups(groups.counting_in(&self.tables).with_precision(self.precision)));
         }
         Ok(match pipe {
@@ -207,8 +212,12 @@ struct Feed {
 impl Feed {
     fn new(steps: Vec<RowStep>, target: Target) -> Feed {
         let (fields, reads) = match &target {
-            Target::Groups(Groups::Patterns(_)) => {
-                (Vec::new(), required_reads(&steps, vec![Field::Record(RecordField::Message)]))
+            Target::Groups(Groups::Patterns(patterns)) => {
+                let mut read = vec![Field::Record(RecordField::Message)];
+                if patterns.is_weighted {
+                    read.extend(super::weights::row_fields());
+                }
+                (Vec::new(), required_reads(&steps, read))
             }
             Target::Sort(sorter) => (Vec::new(), required_reads(&steps, sorter.fields())),
             Target::Newest(_) => (Vec::new(), required_reads(&steps, Vec::new())),

@@ -5,6 +5,7 @@
 
 use super::cell::Cell;
 use super::view::{ComputedField as MadeField, Row, View};
+use super::weights::{WEIGHT_UNIT, weight_of_row, whole_count};
 use crate::limits::ENTRY_BYTES;
 use crate::patterns::group_shapes;
 use crate::scan::HeldMemory;
@@ -21,6 +22,8 @@ pub(crate) struct Patterns {
     splitter: Splitter,
     positions: HashMap<Box<str>, usize>,
     found: Vec<Pattern>,
+    /// Sampled records count by their weights, in parts of [`WEIGHT_UNIT`].
+    pub(super) is_weighted: bool,
 }
 
 #[derive(Debug)]
@@ -32,7 +35,7 @@ struct Pattern {
 
 impl Patterns {
     pub(crate) fn new(count: usize) -> Patterns {
-        Patterns { count, splitter: Splitter::new(), positions: HashMap::new(), found: Vec::new() }
+        Patterns { count, splitter: Splitter::new(), positions: HashMap::new(), found: Vec::new(), is_weighted: false }
     }
 
     pub(crate) fn fields(&self) -> Vec<Field> {
@@ -42,6 +45,7 @@ impl Patterns {
     pub(crate) fn add(&mut self, view: &View<'_>, guard: &QueryGuard, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         let Some(text) = view.message(guard)? else { return Ok(()) };
         guard.spend(text.len())?;
+        let count = if self.is_weighted { weight_of_row(view, guard)? } else { 1 };
         let shape = match self.splitter.split(&text) {
             Some(split) => split.shape,
             None => &text,
@@ -50,11 +54,11 @@ impl Patterns {
             let bytes = shape.len() * 4 + text.len() * 2 + size_of::<Pattern>() * 2;
             held.take(ENTRY_BYTES + bytes as u64)?;
             self.positions.insert(shape.into(), self.found.len());
-            self.found.push(Pattern { count: 1, newest: view.position(), example: text.into() });
+            self.found.push(Pattern { count, newest: view.position(), example: text.into() });
             return Ok(());
         };
         let pattern = &mut self.found[*index];
-        pattern.count += 1;
+        pattern.count = pattern.count.saturating_add(count);
         let position = view.position();
         if position > pattern.newest {
             held.take(text.len() as u64 * 2)?;
@@ -79,7 +83,7 @@ impl Patterns {
             match self.positions.get(&*shape) {
                 Some(index) => {
                     let own_pattern = &mut self.found[*index];
-                    own_pattern.count += pattern.count;
+                    own_pattern.count = own_pattern.count.saturating_add(pattern.count);
                     if pattern.newest > own_pattern.newest {
                         held.take(pattern.example.len() as u64 * 2)?;
                         held.give_back(own_pattern.example.len() as u64 * 2);
@@ -99,6 +103,7 @@ impl Patterns {
     }
 
     pub(crate) fn finish(mut self, guard: &QueryGuard, held: &mut HeldMemory<'_>) -> Result<super::PipeOutput, Stop> {
+        let unit = if self.is_weighted { WEIGHT_UNIT } else { 1 };
         let found = &mut self.found;
         let mut shapes: Vec<(Box<str>, usize)> = self.positions.into_iter().collect();
         sort_by_count(&mut shapes, found);
@@ -107,7 +112,7 @@ impl Patterns {
         let joined = groups.into_iter().filter_map(|group| {
             let positions = || group.shapes.iter().map(|index| shapes[*index].1);
             let newest = positions().max_by_key(|index| found[*index].newest)?;
-            found[newest].count = positions().map(|index| found[index].count).sum();
+            found[newest].count = positions().map(|index| found[index].count).fold(0, u64::saturating_add);
             Some((group.pattern.into(), newest))
         });
         let mut shapes: Vec<(Box<str>, usize)> = joined.collect();
@@ -117,7 +122,7 @@ impl Patterns {
         held.take((shapes.len() * (size_of::<Row>() + 3 * size_of::<MadeField>())) as u64)?;
         let rows = shapes.into_iter().map(|(shape, index)| {
             let pattern = &mut found[index];
-            let count = i64::try_from(pattern.count).unwrap_or(i64::MAX);
+            let count = i64::try_from(whole_count(pattern.count, unit)).unwrap_or(i64::MAX);
             let shown = shape.replace(PLACEHOLDER, "<_>");
             let example = std::mem::take(&mut pattern.example);
             vec![

@@ -11,7 +11,9 @@ use super::groups::Groups;
 use super::rule::Arrivals;
 use super::stats::Buckets;
 use super::step::RowStep;
+use super::weights::with_weights;
 use super::{PipelineRequest, PipelineRows, PipelineState, Plan, Run, choose, state_rows};
+use crate::sampling_probe::has_weights;
 use crate::scan::{HeldMemory, Scan, Sources, Window};
 use crate::work::Work;
 use filter::{CutShort, QueryError, QueryGuard, Stop};
@@ -56,6 +58,13 @@ pub fn sliding(
     };
     // No query can name this column.
     groups.push(GroupColumn { by: StatGroup::TimeBucket(time_step(first.range, *step)), name: Some("".into()) });
+    let mut weight_group_count = 0;
+    if has_weights(snapshot, &whole.filter, whole.range, guard)
+        && let Some(weighted) = with_weights(&whole, snapshot.signal())
+    {
+        whole = weighted.request;
+        weight_group_count = weighted.group_count;
+    }
 
     let mut plan = Plan::new(&whole)?;
     let (arrived, stop) = arrivals.conditions(snapshot, guard);
@@ -66,7 +75,9 @@ pub fn sliding(
         return Ok(Some(cut_short));
     }
     let Some((Target::Groups(Groups::Stats(mut stats)), mut held)) = merged else { return Ok(Some(CutShort::Memory)) };
-    let buckets = match stats.merge_by_text(guard, &mut held).and_then(|()| Buckets::new(*stats, guard, &mut held)) {
+    let weighted = stats.apply_weights(weight_group_count, guard, &mut held);
+    let regrouped = weighted.and_then(|()| stats.merge_by_text(guard, &mut held));
+    let buckets = match regrouped.and_then(|()| Buckets::new(*stats, guard, &mut held)) {
         Ok(buckets) => buckets,
         Err(stop) => return stop.cut_short().map(Some),
     };

@@ -13,6 +13,7 @@ mod exact_sum;
 mod measured;
 mod statistic;
 mod texts;
+mod weighted;
 
 use super::best::Best;
 use super::cell::{Cell, CellRef, report_comparison};
@@ -50,6 +51,8 @@ pub(crate) struct Stats {
     group_bytes: usize,
     /// Groups with many values get sketches.
     pub(super) is_bounded: bool,
+    /// Counts are in parts of this: 1 until weights are applied.
+    count_unit: u64,
 }
 
 impl Stats {
@@ -73,6 +76,7 @@ impl Stats {
             group_bytes: 2 * (row_bytes + aggregates.iter().map(Aggregate::group_bytes).sum::<usize>()),
             aggregates,
             is_bounded: false,
+            count_unit: 1,
         })
     }
 
@@ -251,7 +255,7 @@ impl Stats {
                 _ => None,
             });
             let seconds = bucket_seconds(self.range, bucket.zip(step));
-            row.extend(self.aggregates.iter_mut().map(|aggregate| aggregate.finish(group, seconds)));
+            row.extend(self.aggregates.iter_mut().map(|aggregate| aggregate.finish(group, seconds, self.count_unit)));
             best.offer(&mut row, guard)?;
         }
         let is_approximate = self.aggregates.iter().any(Aggregate::has_sketch);
@@ -265,6 +269,7 @@ pub(super) struct Buckets {
     columns: Vec<Arc<Field>>,
     functions: Vec<StatFunction>,
     aggregates: Vec<Aggregate>,
+    count_unit: u64,
     /// The cells of each group, in the order of a result.
     groups: Vec<Vec<Cell>>,
     /// The start of a bucket, the number of a group, and where its figures are in the aggregates; ordered by time.
@@ -298,6 +303,7 @@ impl Buckets {
             columns: stats.columns,
             functions: stats.functions,
             aggregates: stats.aggregates,
+            count_unit: stats.count_unit,
             groups,
             counted,
         })
@@ -344,7 +350,7 @@ impl Buckets {
         // The memory of these rows was charged with their groups.
         let rows = numbers.into_iter().map(|(group, number)| {
             let cells = self.groups.get(group).into_iter().flatten().cloned();
-            cells.chain(sums.iter_mut().map(|sum| sum.finish(number, seconds))).collect()
+            cells.chain(sums.iter_mut().map(|sum| sum.finish(number, seconds, self.count_unit))).collect()
         });
         Ok(super::PipeOutput { rows: rows.collect(), columns: self.columns.clone(), is_approximate: false })
     }

@@ -4,6 +4,7 @@ use super::super::cell::{Cell, CellRef};
 use super::super::chunk::Chunk;
 use super::super::column::Column;
 use super::super::keys::{in_batches, prefetch};
+use super::super::weights::whole_count;
 use super::distinct::DistinctValues;
 use super::measured::{RunningStat, add_column};
 use super::statistic::Statistic;
@@ -94,7 +95,7 @@ impl Aggregate {
     ) -> Result<(), Stop> {
         match (self, other) {
             (Aggregate::Count(counts), Aggregate::Count(more)) | (Aggregate::Rate(counts), Aggregate::Rate(more)) => {
-                counts[group] += more[from];
+                counts[group] = counts[group].saturating_add(more[from]);
                 Ok(())
             }
             (Aggregate::Distinct(sets), Aggregate::Distinct(more)) => sets[group].absorb(&more[from], held),
@@ -105,6 +106,16 @@ impl Aggregate {
                 unreachable!("both are of one function")
             }
         }
+    }
+
+    /// Lets each record of a group count `weight` times. Counts are in the parts of that weight afterwards.
+    pub(super) fn weigh(&mut self, group: usize, weight: u64, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
+        match self {
+            Aggregate::Count(counts) | Aggregate::Rate(counts) => counts[group] = counts[group].saturating_mul(weight),
+            Aggregate::Distinct(_) => {}
+            Aggregate::Numeric { stats, .. } => stats[group].weigh(weight, held)?,
+        }
+        Ok(())
     }
 
     /// Replaces the values of a group by a sketch if they are many.
@@ -124,13 +135,14 @@ impl Aggregate {
         }
     }
 
-    /// The figure of a group, which covers this many seconds.
-    pub(super) fn finish(&mut self, group: usize, seconds: Option<f64>) -> Cell {
+    /// The figure of a group, which covers this many seconds. Counts are in parts of `count_unit`.
+    pub(super) fn finish(&mut self, group: usize, seconds: Option<f64>, count_unit: u64) -> Cell {
         match self {
-            Aggregate::Count(counts) => Cell::from_count(counts[group]),
+            Aggregate::Count(counts) => Cell::from_count(whole_count(counts[group], count_unit)),
             // Beyond 2^53 records a rate is rounded.
             Aggregate::Rate(counts) => {
-                seconds.map_or(Cell::Missing, |seconds| Cell::Value(Value::Double(counts[group] as f64 / seconds)))
+                let count = counts[group] as f64 / count_unit as f64;
+                seconds.map_or(Cell::Missing, |seconds| Cell::Value(Value::Double(count / seconds)))
             }
             Aggregate::Distinct(sets) => Cell::from_count(sets[group].count()),
             Aggregate::Numeric { stats, .. } => stats[group].finish(),

@@ -83,7 +83,7 @@ impl ExactSum {
 
     /// Adds another sum.
     pub(super) fn absorb(&mut self, other: &ExactSum, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
-        self.count += other.count;
+        self.count = self.count.saturating_add(other.count);
         self.integers += other.integers;
         self.has_doubles |= other.has_doubles;
         for piece in pieces(other.fixed) {
@@ -97,6 +97,16 @@ impl ExactSum {
         }
         if let Some(infinite) = other.infinite {
             self.infinite = Some(self.infinite.unwrap_or(0.0) + infinite);
+        }
+        Ok(())
+    }
+
+    /// Multiplies the sum, which rounds it once, and the count of its numbers.
+    pub(super) fn multiply(&mut self, factor: f64, count_factor: u64, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
+        let old = std::mem::take(self);
+        if old.count > 0 {
+            self.add(Number::Double(old.double() * factor), held)?;
+            self.count = old.count.saturating_mul(count_factor);
         }
         Ok(())
     }

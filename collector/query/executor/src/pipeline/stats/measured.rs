@@ -162,6 +162,15 @@ impl RunningStat {
         Ok(())
     }
 
+    /// See [`Statistic::weigh`].
+    pub(super) fn weigh(&mut self, weight: u64, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
+        self.plain.weigh(weight, held)?;
+        for of_kind in self.amounts.iter_mut().flat_map(|amounts| &mut **amounts) {
+            of_kind.statistic.weigh(weight, held)?;
+        }
+        Ok(())
+    }
+
     /// Replaces the numbers of quantiles by sketches if they are many. Times stay exact, because 1 % of a time is months.
     pub(super) fn bound(&mut self, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
         if !self.is_of_times {

@@ -1,5 +1,6 @@
 //! One figure over the numbers of one group. All but a sketch are exact; what is remembered for them is charged.
 
+use super::super::weights::WEIGHT_UNIT;
 use super::exact_sum::ExactSum;
 use crate::limits::EXACT_NUMBERS_MAX;
 use crate::quantile_sketch::QuantileSketch;
@@ -102,6 +103,19 @@ impl Statistic {
             (_, Statistic::Sum(_) | Statistic::Average(_) | Statistic::Quantile { .. } | Statistic::Sketch { .. }) => {
                 unreachable!("both are of one function")
             }
+        }
+    }
+
+    /// Gives the numbers of a sum or an average a weight, in parts of [`WEIGHT_UNIT`].
+    pub(super) fn weigh(&mut self, weight: u64, held: &mut HeldMemory<'_>) -> Result<(), Stop> {
+        match self {
+            Statistic::Sum(sum) if weight != WEIGHT_UNIT => sum.multiply(weight as f64 / WEIGHT_UNIT as f64, 1, held),
+            Statistic::Average(sum) => sum.multiply(weight as f64, weight, held),
+            Statistic::Sum(_)
+            | Statistic::Min(_)
+            | Statistic::Max(_)
+            | Statistic::Quantile { .. }
+            | Statistic::Sketch { .. } => Ok(()),
         }
     }
 

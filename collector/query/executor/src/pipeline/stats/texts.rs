@@ -57,7 +57,12 @@ impl Stats {
         Ok(())
     }
 
-    fn group_with(&mut self, cells: &[Cell], guard: &QueryGuard, held: &mut HeldMemory<'_>) -> Result<usize, Stop> {
+    pub(super) fn group_with(
+        &mut self,
+        cells: &[Cell],
+        guard: &QueryGuard,
+        held: &mut HeldMemory<'_>,
+    ) -> Result<usize, Stop> {
         let borrowed: Vec<_> = cells.iter().map(Cell::borrowed).collect();
         let mut group = 0;
         in_batches(0..1, |_| &borrowed, |keys| self.group(keys[0].1, guard, held).map(|found| group = found))?;
