@@ -94,3 +94,48 @@ fn an_incident_is_sent_once_unless_it_is_silenced_survives_a_kill_and_is_resolve
         assert!(shown.contains(line), "{shown}");
     }
 }
+
+/// Sends StatefulSets that have restarted every minute for the last 20, each with its namespace and name.
+fn send_crash_loops(process: &OutriggerProcess, workloads: &[(&str, String)]) {
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
+    let attribute = |key: &str, value: &str| json!({ "key": key, "value": { "stringValue": value } });
+    let mut desired = Vec::new();
+    let mut restarts = Vec::new();
+    for (namespace, name) in workloads {
+        let of_set = [attribute("namespace", namespace), attribute("statefulset", name)];
+        let of_pod = [of_set[0].clone(), attribute("pod", &format!("{name}-0")), attribute("container", "app")];
+        for minute in 0..=20 {
+            let nanos = (now - Duration::from_secs(60 * (20 - minute))).as_nanos().to_string();
+            desired.push(json!({ "timeUnixNano": nanos, "asInt": "1", "attributes": of_set }));
+            restarts.push(json!({ "timeUnixNano": nanos, "asInt": minute.to_string(), "attributes": of_pod }));
+        }
+    }
+    let metrics = [("kube_statefulset_replicas", desired), ("kube_pod_container_status_restarts_total", restarts)]
+        .map(|(name, points)| json!({ "name": name, "gauge": { "dataPoints": points } }));
+    let body = json!({ "resourceMetrics": [{ "scopeMetrics": [{ "metrics": metrics }] }] }).to_string();
+    let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
+    let response =
+        connection.request("POST", "/v1/metrics", &[("content-type", "application/json")], body.as_bytes()).unwrap();
+    assert_eq!(response.status, 200, "{}", response.text());
+}
+
+#[test]
+fn a_crash_loop_in_production_is_sent_while_more_than_a_hundred_in_dev_are_open() {
+    let dir = tempfile::tempdir().unwrap();
+    let (hook, received) = webhook(0);
+    let collector_yaml = format!("  rules: {{ webhooks: [\"http://{hook}\"] }}\n");
+    let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) }.with_fast_timers();
+    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+    let mut firing = std::collections::BTreeSet::new();
+    let in_dev = Vec::from_iter((0..120).map(|number| ("dev", format!("app{number}"))));
+    for (workloads, count) in [(in_dev, 120), (vec![("production", "payment".to_owned())], 121)] {
+        send_crash_loops(&process, &workloads);
+        while firing.len() < count {
+            for alert in received.recv_timeout(DEADLINE).unwrap()["alerts"].as_array().unwrap() {
+                assert_eq!(alert["status"], "firing", "{alert}");
+                firing.insert(alert["labels"]["service"].as_str().unwrap().to_owned());
+            }
+        }
+    }
+    assert!(firing.contains("payment"), "{firing:?}");
+}

@@ -191,6 +191,7 @@ impl FindingsResult {
         self.releases.sort_by_key(|release| release.time);
         self.finished.extend(other.finished);
         self.has_more |= other.has_more;
+        self.lacks_metrics |= other.lacks_metrics;
         self.scanned += other.scanned;
         self.cut_short = self.cut_short.into_iter().chain(other.cut_short).min();
         self.work = self.work.and(other.work);

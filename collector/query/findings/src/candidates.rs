@@ -17,7 +17,7 @@ use record_store::traffic::{duration_step, nanos_of_step};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// Episodes that are followed into traces: the clearest ones.
+/// Episodes that are followed into traces, unless more findings are requested: the clearest ones.
 const EPISODES_MAX: usize = 40;
 /// The same for rises that are too small to be a fault of the whole work.
 const FAINT_EPISODES_MAX: usize = 8;
@@ -106,7 +106,8 @@ pub(crate) fn candidates(
         search.pooled_failures(&calm);
     }
     let (faint, clear) = search.found.into_iter().partition(|candidate| candidate.is_faint);
-    clearest(context, clear, EPISODES_MAX).into_iter().chain(clearest(context, faint, FAINT_EPISODES_MAX)).collect()
+    let faint = clearest(context, faint, context.followed_max(FAINT_EPISODES_MAX));
+    clearest(context, clear, EPISODES_MAX.max(context.request.limit)).into_iter().chain(faint).collect()
 }
 
 /// The times whose failed spans are worth reading: those of the clear episodes, from the latest back, as far as the limits allow.
@@ -157,7 +158,7 @@ pub(crate) fn by_cause(
         .partition(Candidate::is_clear_failure);
     caused.retain(|part| !mixed.iter().any(|whole| whole.meets(part)));
     caused.extend(mixed);
-    clearest(context, caused, EPISODES_MAX).into_iter().chain(others).collect()
+    clearest(context, caused, EPISODES_MAX.max(context.request.limit)).into_iter().chain(others).collect()
 }
 
 /// The episodes of one cause in operations that differ only in their names.
@@ -413,15 +414,18 @@ impl Trouble {
 }
 
 /// The `limit` clearest candidates, and as many again of services that have none among them. One fault in a fleet hits
-/// dozens of operations, and must not hide a smaller one in another service.
+/// dozens of operations, and must not hide a smaller one in another service. Services with a tracked finding are left out first.
 fn clearest(context: &FindingsContext<'_>, mut found: Vec<Candidate>, limit: usize) -> Vec<Candidate> {
     found.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
     found.sort_by_key(|candidate| !candidate.is_faint && !context.is_current(candidate.episode));
+    if found.len() > limit {
+        found.sort_by_key(|candidate| context.tracked_services.contains(&candidate.operations[0].service));
+    }
     let mut services = BTreeSet::new();
     let mut kept = 0;
     found.retain(|candidate| {
         let is_first_of_service = services.insert(candidate.operations[0].service.clone());
-        let is_kept = kept < limit || (is_first_of_service && kept < 2 * limit);
+        let is_kept = kept < limit || (is_first_of_service && kept < limit.saturating_mul(2));
         kept += usize::from(is_kept);
         is_kept
     });

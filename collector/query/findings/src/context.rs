@@ -13,7 +13,9 @@ use model::{Filter, Present, Record, ServiceNames, Signal, TimeRange};
 use record_store::Snapshot;
 use std::any::Any;
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 /// An episode that reaches the last cell is not over until it has been quiet for this long.
@@ -44,9 +46,15 @@ pub(crate) struct FindingsContext<'a> {
     pub(crate) deployments: Vec<(Box<str>, Timestamp)>,
     /// Services, each with a time at which a tracked incident was over.
     pub(crate) recoveries: Vec<(Box<str>, Timestamp)>,
+    /// The services of the tracked findings that go on.
+    pub(crate) tracked_services: BTreeSet<Box<str>>,
+    /// A watcher follows the result.
+    pub(crate) is_watched: bool,
     /// The log-likelihood ratio that an episode needs.
     pub(crate) likelier_min: f64,
     pub(crate) has_more: bool,
+    /// Readers of metrics, which share the context, set this.
+    pub(crate) lacks_metrics: AtomicBool,
     pub(crate) scanned: u64,
     pub(crate) cut_short: Option<CutShort>,
     pub(crate) work: Work,
@@ -76,8 +84,11 @@ impl<'a> FindingsContext<'a> {
             names,
             deployments: Vec::new(),
             recoveries: Vec::new(),
+            tracked_services: BTreeSet::new(),
+            is_watched: false,
             likelier_min,
             has_more: false,
+            lacks_metrics: AtomicBool::new(false),
             scanned: 0,
             cut_short: None,
             work,
@@ -166,10 +177,31 @@ impl<'a> FindingsContext<'a> {
         (reaches_end && quiet <= QUIET_MIN) || quiet <= between.saturating_mul(QUIET_CASES) || bursts.is_pause(quiet)
     }
 
+    /// Notes that some metric had too many series to be read.
+    pub(crate) fn note_unread_metric(&self) {
+        self.lacks_metrics.store(true, Ordering::Relaxed);
+    }
+
     /// Keeps the first findings, up to the requested number.
     pub(crate) fn limit<T>(&mut self, findings: &mut Vec<T>) {
         self.has_more |= findings.len() > self.request.limit;
         findings.truncate(self.request.limit);
+    }
+
+    /// Keeps the candidates that are examined, of which the worst come first: as many as were requested, and at least
+    /// `count_min`. Those of a service with a tracked finding are left out first, since that finding stays in the result anyway.
+    pub(crate) fn keep_examined<T>(&mut self, candidates: &mut Vec<T>, count_min: usize, service: impl Fn(&T) -> &str) {
+        let count = count_min.max(self.request.limit);
+        if candidates.len() > count {
+            self.has_more = true;
+            candidates.sort_by_key(|candidate| self.tracked_services.contains(service(candidate)));
+            candidates.truncate(count);
+        }
+    }
+
+    /// How many weak signs of a kind are followed. A person who waits for the result gets `usual`, and a watcher all that it requests.
+    pub(crate) fn followed_max(&self, usual: usize) -> usize {
+        if self.is_watched { usual.max(self.request.limit) } else { usual }
     }
 
     /// Parses a query that this module wrote.

@@ -62,6 +62,10 @@ pub(crate) fn check(
     let series = releases::series(&mut context, logs, spans)?;
     context.deployments = series.releases.iter().map(|release| (release.service.clone(), release.time)).collect();
     context.recoveries = recoveries(sources.tracked);
+    let ongoing =
+        sources.tracked.iter().flat_map(TrackedIncident::followed).filter(|finding| finding.until().is_none());
+    context.tracked_services = ongoing.map(|finding| finding.service().into()).collect();
+    context.is_watched = sources.watch.is_some();
     let incidents = incidents::rank(detect(&mut context, sources, &series)?);
     let mut result = FindingsResult { compared_from, ..FindingsResult::default() };
     fill(&mut context, &mut result, incidents);
@@ -71,11 +75,12 @@ pub(crate) fn check(
     releases.reverse();
     context.limit(&mut releases);
     releases.reverse();
-    let FindingsContext { has_more, scanned, cut_short, work, .. } = context;
-    Ok(FindingsResult { releases, has_more, scanned, cut_short, work, ..result })
+    let FindingsContext { has_more, lacks_metrics, scanned, cut_short, work, .. } = context;
+    let lacks_metrics = lacks_metrics.into_inner();
+    Ok(FindingsResult { releases, has_more, lacks_metrics, scanned, cut_short, work, ..result })
 }
 
-/// Adds incidents and their findings in ranked order, up to the limit for each kind.
+/// Adds incidents and their findings in ranked order, up to the limit for each kind. A watcher gets all.
 ///
 /// Each ongoing incident gets room for its cause first, so that the many findings of one do not push out another.
 fn fill(
@@ -93,7 +98,7 @@ fn fill(
         for (index, mut finding) in findings.into_iter().enumerate() {
             let taken = [result.faults.len(), result.patterns.len()][kind(&finding)];
             let needed = if index == 0 { 0 } else { reserved[kind(&finding)] };
-            if taken + needed >= context.request.limit {
+            if taken + needed >= context.request.limit && !context.is_watched {
                 context.has_more = true;
                 continue;
             }

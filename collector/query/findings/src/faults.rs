@@ -33,7 +33,7 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::time::Duration;
 
-/// Most origins of faint rises whose spans are compared by value. Each costs samples of bad and good spans, and exact
+/// Most origins of faint rises whose spans are compared by value, unless a watcher looks. Each costs samples of bad and good spans, and exact
 /// counts for the values that these suggest (decision 0030).
 const HINTS_MAX: usize = 4;
 /// A few failures that a fault causes elsewhere may begin this many cells after it.
@@ -110,7 +110,7 @@ pub(crate) fn faults(
         found.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
     }
     drafts.sort_by_key(|draft| !context.is_current(draft.episode));
-    context.limit(&mut drafts);
+    context.keep_examined(&mut drafts, 0, |draft| &draft.service);
     for draft in &mut drafts {
         draft.add_unnamed_routes(context, evidence.time_series);
         draft.exclude_other_faults(context, evidence);
@@ -127,7 +127,7 @@ pub(crate) fn faults(
         faults.extend(fault.map(|fault| draft.found(evidence.sample, fault)));
         by_value.extend(of_values);
     }
-    for hint in hints.iter().filter(|hint| !hint.first().is_delivery()).take(HINTS_MAX) {
+    for hint in hints.iter().filter(|hint| !hint.first().is_delivery()).take(context.followed_max(HINTS_MAX)) {
         by_value.extend(faults_by_value(context, evidence, hint)?);
     }
     // Several drafts may lead to one value. The deepest has the most services above it.

@@ -14,7 +14,7 @@ pub(crate) const FULL_SHARE: f64 = 0.9;
 pub(crate) const RETURNED_ID_PREFIX: &str = "returned:";
 
 /// A failure is critical when it affects at least this share of the spans. Below that it is a warning.
-const CRITICAL_SHARE: f64 = 0.05;
+pub(crate) const CRITICAL_SHARE: f64 = 0.05;
 /// Full CPU alone is worth a notification after this long: a process may need all of it to start.
 const CPU_LASTS: Duration = Duration::from_secs(5 * 60);
 

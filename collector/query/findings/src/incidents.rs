@@ -11,7 +11,7 @@ use crate::finding::{Finding, Severity};
 use crate::related::{AFTERMATH, RelatedFinding, active_time};
 use basics::Timestamp;
 use infrastructure::ProblemKind;
-use model::TimeRange;
+use model::{Environment, TimeRange};
 
 /// Findings with one cause.
 #[derive(Debug, Clone, PartialEq)]
@@ -68,19 +68,32 @@ pub(crate) fn rank(mut groups: Vec<Vec<RelatedFinding>>) -> Vec<(Incident, Vec<F
         };
         all.push((incident, findings));
     }
-    // Ongoing incidents rank first, then critical ones, then the most harmful. The id makes ties repeatable.
+    // Metrics of a cluster name no environment, so there a namespace or a cluster that is named like production stands for it.
+    let has_production = all.iter().any(|(_, findings)| is_in_production(findings) == Some(true));
+    let is_elsewhere = |findings: &[Finding]| has_production && is_in_production(findings) == Some(false);
+    // Ongoing incidents rank first, then those of production, then critical ones, then the most harmful. The id makes ties repeatable.
     all.sort_by(|(left, own), (right, others)| {
-        urgency_key(left)
-            .cmp(&urgency_key(right))
+        urgency_key(left, is_elsewhere(own))
+            .cmp(&urgency_key(right, is_elsewhere(others)))
             .then(total_harm(others).total_cmp(&total_harm(own)))
             .then(left.id.cmp(&right.id))
     });
     all
 }
 
-/// Returns a key that sorts ongoing incidents first, and then critical ones.
-fn urgency_key(incident: &Incident) -> (bool, bool) {
-    (incident.until.is_some(), incident.severity != Severity::Critical)
+/// Returns a key that sorts ongoing incidents first, then those that are not known to be outside production, then critical ones.
+fn urgency_key(incident: &Incident, is_elsewhere: bool) -> (bool, bool, bool) {
+    (incident.until.is_some(), is_elsewhere, incident.severity != Severity::Critical)
+}
+
+/// Whether the workloads of an incident are in production. `None` unless all its findings are about workloads.
+fn is_in_production(findings: &[Finding]) -> Option<bool> {
+    let mut is_production = false;
+    for finding in findings {
+        let object = &finding.infrastructure().filter(|facts| !facts.object.namespace.is_empty())?.object;
+        is_production |= Environment::is_production(&object.namespace) || Environment::is_production(&object.cluster);
+    }
+    Some(is_production)
 }
 
 /// Adds up the harm of an incident's findings.

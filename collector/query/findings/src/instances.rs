@@ -39,8 +39,8 @@ const NOTICED_WITHIN: Duration = Duration::from_secs(35);
 const LOST_SHARE_MIN: f64 = 0.2;
 /// The requests fall by this many standard deviations of a Poisson count.
 const LOST_DEVIATIONS: f64 = 4.0;
-/// Most stops that are examined; the latest ones.
-const STOPS_MAX: usize = 20;
+/// Stops that are examined even if fewer findings are requested; the latest ones.
+const EXAMINED_MIN: usize = 20;
 
 /// A time in which an instance handled none of the sampled requests.
 struct Stop<'a> {
@@ -72,7 +72,8 @@ pub(crate) fn stopped(
         stops.extend(find_stops(context, evidence, service));
     }
     stops.sort_by_key(|stop| std::cmp::Reverse(stop.since));
-    stops.truncate(STOPS_MAX);
+    context.keep_examined(&mut stops, EXAMINED_MIN, |stop| stop.service);
+    stops.sort_by_key(|stop| std::cmp::Reverse(stop.since));
     let mut faults: Vec<Fault> = Vec::new();
     for stop in stops.into_iter().rev() {
         let Some(fault) = examine(context, evidence, logs, found, stop)? else { continue };

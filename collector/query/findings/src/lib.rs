@@ -66,6 +66,7 @@ mod tracked_incident;
 mod triage;
 mod values;
 mod waits;
+mod worsening;
 
 pub use by_environment::findings;
 pub use cache::{FindingsCache, TenantCache};
@@ -73,7 +74,7 @@ pub use decision::{Decision, Triage, TriageState};
 pub use fault::{CallTarget, Caller, Detail, DetailKind, Fault, FaultKind, FaultStats, Only};
 pub use finding::{Finding, NewPattern, PatternSource, Severity};
 pub use incidents::Incident;
-pub use life::Watcher;
+pub use life::{OPEN_INCIDENTS_MAX, Watcher};
 pub use recent::{RecentFindings, recent_findings};
 pub use releases::Release;
 pub use request::FindingsRequest;

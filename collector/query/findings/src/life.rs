@@ -25,18 +25,20 @@ use std::time::Duration;
 const RECURRENCE: Duration = Duration::from_secs(30 * 60);
 /// Closed incidents are kept this long: longer than findings look back, so that a dismissed one is not found again.
 const CLOSED_KEPT: Duration = Duration::from_secs(48 * 3_600);
-/// Most open incidents of a tenant. A further one closes the oldest, but not one of production for one elsewhere.
-const OPEN_MAX: usize = 100;
+/// Most open incidents of a tenant. A further one closes the oldest of the least urgent, unless it is less urgent itself.
+pub const OPEN_INCIDENTS_MAX: usize = 2_000;
 /// A sender whose spans have come late must be silent this many times as long.
 /// The factor applies to the earlier false silence, from its start until its incident closed.
 const LATE_TIMES: u32 = 3;
-/// Most closed incidents of a tenant; the oldest are forgotten.
-const CLOSED_MAX: usize = 100;
-/// Most findings of an incident that are tracked.
+/// Most closed incidents of a tenant; those that closed first are forgotten. All may close at once, and their ends must be sent.
+const CLOSED_MAX: usize = OPEN_INCIDENTS_MAX;
+/// Most findings of an incident that are tracked. Its cause and its most severe ongoing finding are among them.
 const FINDINGS_MAX: usize = 8;
 
-/// Most times that an open incident is sent again, other than for its severity.
+/// Most times that an open incident is sent again, other than for its severity or for getting clearly worse.
 const NOTICES_MAX: usize = 5;
+/// The same for getting clearly worse. Each notice is an alert that fires until the incident closes.
+const WORSE_NOTICES_MAX: usize = 25;
 /// A log pattern waits this long for the fault behind it, so that the first notification has the right suspect and severity. A
 /// gateway's waits until a stopped instance or service can be told.
 const PATTERN_WAITS: Duration = Duration::from_secs(30);
@@ -81,7 +83,7 @@ impl Watcher {
             findings.retain(|finding| finding.id() == incident.finding || is_tracked(finding));
             // The limit must not cut a finding whose recovery is awaited in favour of a symptom.
             findings.sort_by_key(|finding| finding.id() != incident.finding && finding.is_symptom());
-            findings.truncate(FINDINGS_MAX);
+            keep_tracked(&mut findings);
             // The example record is not part of the stored form. Each check fetches it again.
             for finding in &mut findings {
                 if let Finding::Pattern(pattern) = finding {
@@ -105,6 +107,7 @@ impl Watcher {
                 open.update(findings, now);
             } else if is_urgent
                 && first_seen.is_some_and(|seen| findings.iter().any(|finding| is_due(finding, seen, now)))
+                && make_room(&mut all, incident, now)
             {
                 open(&mut all, incident, findings, now);
             } else if is_urgent {
@@ -116,10 +119,18 @@ impl Watcher {
             }
         }
         all.retain(|known| known.closed.is_none_or(|closed| now.since(closed) < CLOSED_KEPT));
-        let closed = all.iter().filter(|known| known.closed.is_some()).count();
-        all.extract_if(.., |known| known.closed.is_some()).take(closed.saturating_sub(CLOSED_MAX)).for_each(drop);
+        forget_earliest_closed(&mut all);
         all
     }
+}
+
+/// Keeps the first findings, and the most severe of those that go on.
+fn keep_tracked(findings: &mut Vec<Finding>) {
+    let urgency = |index: &usize| (is_urgent(&findings[*index]), findings[*index].severity());
+    if let Some(worst) = (0..findings.len()).rev().max_by_key(urgency).filter(|worst| *worst >= FINDINGS_MAX) {
+        findings.swap(FINDINGS_MAX - 1, worst);
+    }
+    findings.truncate(FINDINGS_MAX);
 }
 
 /// Warnings and missing steps that only accompany an incident do not keep it open.
@@ -179,18 +190,32 @@ fn was_late(finding: &Finding, now: Timestamp, old: &Finding, closed: Timestamp)
         && now.since(finding.since()) < closed.since(old.since()).saturating_mul(LATE_TIMES)
 }
 
-fn open(all: &mut Vec<TrackedIncident>, incident: &Incident, mut findings: Vec<Finding>, now: Timestamp) {
-    if all.iter().filter(|known| known.closed.is_none()).count() >= OPEN_MAX {
-        // The list is in the order of opening and the first minimum wins. So this picks the oldest incident outside
-        // production, or else the oldest of all. It is dismissed, so that the next check does not reopen it.
-        let open = all.iter_mut().filter(|known| known.closed.is_none());
-        match open.min_by_key(|known| serves_users(&known.environment)) {
-            Some(oldest) if serves_users(&incident.environment) || !serves_users(&oldest.environment) => {
-                oldest.dismiss(now)
-            }
-            Some(_) | None => return,
-        }
+/// Whether another incident may open. At the limit, this closes one that is no more urgent.
+fn make_room(all: &mut [TrackedIncident], incident: &Incident, now: Timestamp) -> bool {
+    if all.iter().filter(|known| known.closed.is_none()).count() < OPEN_INCIDENTS_MAX {
+        return true;
     }
+    // The list is in the order of opening, and the first minimum wins.
+    let urgency = |known: &TrackedIncident| (serves_users(&known.environment), known.severity);
+    let least = all.iter_mut().filter(|known| known.closed.is_none()).min_by_key(|known| urgency(known));
+    let Some(least) = least.filter(|least| urgency(least) <= (serves_users(&incident.environment), incident.severity))
+    else {
+        return false;
+    };
+    // It is dismissed, so that the next check does not reopen it.
+    least.dismiss(now);
+    true
+}
+
+fn forget_earliest_closed(all: &mut Vec<TrackedIncident>) {
+    let mut ends: Vec<Timestamp> = all.iter().filter_map(|known| known.closed).collect();
+    ends.sort_unstable();
+    if let Some(first_kept) = ends.iter().nth_back(CLOSED_MAX - 1) {
+        all.retain(|known| known.closed.is_none_or(|closed| closed >= *first_kept));
+    }
+}
+
+fn open(all: &mut Vec<TrackedIncident>, incident: &Incident, mut findings: Vec<Finding>, now: Timestamp) {
     let earlier =
         all.iter().rposition(|known| is_recurrence(incident, &findings, now, known)).map(|index| all.remove(index));
     let id = earlier.as_ref().map_or(&incident.id, |earlier| &earlier.id).clone();
@@ -253,11 +278,11 @@ impl TrackedIncident {
         let suspect =
             cause.map(Finding::service).filter(|service| self.notices().all(|notice| *notice.service != **service));
         let is_given_up = has_dead_letter(&findings) && !has_dead_letter(&self.findings);
-        let is_news = suspect.is_some()
-            || is_given_up
-            || findings.iter().any(|finding| self.is_new_return(finding))
-            || last_worsening(&findings) > last_worsening(&self.findings).map(|time| time.saturating_add(AFTERMATH));
-        if severity > self.severity || (is_news && self.earlier_notices.len() < NOTICES_MAX) {
+        let is_news = suspect.is_some() || is_given_up || findings.iter().any(|finding| self.is_new_return(finding));
+        let is_worse =
+            last_worsening(&findings) > last_worsening(&self.findings).map(|time| time.saturating_add(AFTERMATH));
+        let notices = self.earlier_notices.len();
+        if severity > self.severity || (is_news && notices < NOTICES_MAX) || (is_worse && notices < WORSE_NOTICES_MAX) {
             self.earlier_notices.push(Notice { service: self.service.clone(), severity: self.severity });
             self.service = suspect.unwrap_or(&self.service).into();
             self.severity = severity;
@@ -285,7 +310,7 @@ impl TrackedIncident {
             .any(|old| unmarked_id(old) == unmarked_id(finding) && old.until().is_none() && is_tracked(old))
     }
 
-    /// Closes it at a person's request. Its findings are not reported again unless they end and come back.
+    /// Closes it at a person's request. Its findings are not reported again unless they get clearly worse, or end and come back.
     pub fn dismiss(&mut self, now: Timestamp) {
         self.is_dismissed = true;
         self.close(now);

@@ -25,7 +25,7 @@ use insights::grid::CELLS;
 use insights::query_text::{for_service, for_texts, shape_texts};
 use model::{Level, Record, Signal, TimeRange};
 use record_store::Snapshot;
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::ops::Range;
 use std::time::Duration;
 use text_index::{PLACEHOLDER, Splitter};
@@ -34,6 +34,11 @@ use text_index::{PLACEHOLDER, Splitter};
 const LIKELIER_NEW: f64 = 8.0;
 /// Most other patterns that a query excludes because they have all its words.
 const EXCLUDED_MAX: usize = 3;
+/// Most patterns whose records are read, whatever was requested: each takes several searches.
+const EXAMINED_MAX: usize = 300;
+/// Beyond those, a watcher examines this many of the clearest patterns of each service, and as many of its latest. So a flood
+/// of messages hides neither those of another service nor a later one.
+const EXAMINED_PER_SERVICE: usize = 5;
 /// This many patterns of Kubernetes events do not count against the limit of findings.
 const EVENT_PATTERNS_MAX: usize = 200;
 /// What is meant by trouble.
@@ -139,10 +144,12 @@ pub(crate) fn new_patterns(
     };
     let mut found: Vec<RelatedFinding> = Vec::new();
     let mut event_count = 0;
+    let leading = if context.is_watched { leading_of_each_service(&fresh) } else { BTreeSet::new() };
     for (index, candidate) in fresh.into_iter().enumerate() {
-        if index - event_count.min(EVENT_PATTERNS_MAX) >= context.request.limit {
+        let is_beyond = index - event_count.min(EVENT_PATTERNS_MAX) >= context.request.limit.min(EXAMINED_MAX);
+        if is_beyond && !leading.contains(&index) {
             context.has_more = true;
-            break;
+            continue;
         }
         let Some(pattern) = described(context, SampledLogs { snapshot: logs, searched }, &candidate)? else { continue };
         // Every rollout has warnings among its events. Those that matter lead to a fault of the platform.
@@ -159,6 +166,21 @@ pub(crate) fn new_patterns(
         }
     }
     Ok(found)
+}
+
+/// The indexes of the first candidates of each service, and of those that began last.
+fn leading_of_each_service(candidates: &[Candidate<'_>]) -> BTreeSet<usize> {
+    let mut by_service: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+    for (index, candidate) in candidates.iter().enumerate() {
+        by_service.entry(candidate.service).or_default().push(index);
+    }
+    let mut leading = BTreeSet::new();
+    for mut indexes in by_service.into_values() {
+        leading.extend(indexes.iter().take(EXAMINED_PER_SERVICE));
+        indexes.sort_by_key(|index| std::cmp::Reverse(candidates[*index].episode.from));
+        leading.extend(indexes.iter().take(EXAMINED_PER_SERVICE));
+    }
+    leading
 }
 
 /// Counts warnings and errors by service, shape and cell. A shape may occur more than once. `None` if they could not all be counted.

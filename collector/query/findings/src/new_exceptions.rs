@@ -21,8 +21,8 @@ use insights::{ExceptionGroup, ExceptionsResult, GroupNotes, group_exceptions, s
 use model::TimeRange;
 use std::time::Duration;
 
-/// Most groups that become findings.
-const GROUPS_MAX: usize = 5;
+/// Groups that are examined even if fewer findings are requested.
+const EXAMINED_MIN: usize = 5;
 /// At least this much of the end of a range is searched for resolved groups: the range of the watcher.
 const RETURNS_SEARCHED: Duration = Duration::from_secs(15 * 60);
 /// A group must last this long. A burst may be one pause of a database.
@@ -51,8 +51,8 @@ pub(crate) fn add(
     groups.retain(|group| {
         triage::is_undecided(sources, group, range) && is_clearly_new(context, group) && !is_shown(found, group)
     });
-    context.has_more |= groups.len() > GROUPS_MAX;
-    for group in groups.into_iter().take(GROUPS_MAX) {
+    context.keep_examined(&mut groups, EXAMINED_MIN, |group| &group.service);
+    for group in groups {
         // The first scan does not collect the names of failed operations. They are read only for a new group that spans
         // report.
         let again = if group.spans_query.is_some() {

@@ -109,10 +109,7 @@ fn note_worsening(
     others: &[TimeRange],
 ) -> Result<(), QueryError> {
     let whole = since_worsening(fault);
-    let per_span = length_seconds(fault.counted) / fault.during.stats.requests.max(1) as f64;
-    let length = Duration::from_secs_f64(per_span * PERIOD_SPANS).max(PERIOD_MIN);
-    let end = whole.end.min(Timestamp(evidence.sample.settled)).saturating_sub(length);
-    let first = TimeRange { start: end.saturating_sub(length), end };
+    let first = last_periods(evidence, fault, whole.end);
     // Without a cause in its query, the bad spans of another fault would count for it.
     let may_be_mixed = fault.cause_condition.is_empty() && others.iter().any(|other| other.end > first.start);
     let is_rate = fault.episodes == 1 && !fault.is_sampled_unevenly && fault.detail(DetailKind::Messages).is_none();
@@ -126,7 +123,15 @@ fn note_worsening(
     Ok(())
 }
 
-fn is_worse(kind: FaultKind, now: &Side, before: &Side) -> bool {
+/// The first of the two periods before `end`. The second reaches from its end to `end`.
+pub(crate) fn last_periods(evidence: Evidence<'_>, fault: &Fault, end: Timestamp) -> TimeRange {
+    let per_span = length_seconds(fault.counted) / fault.during.stats.requests.max(1) as f64;
+    let length = Duration::from_secs_f64(per_span * PERIOD_SPANS).max(PERIOD_MIN);
+    let end = end.min(Timestamp(evidence.sample.settled)).saturating_sub(length);
+    TimeRange { start: end.saturating_sub(length), end }
+}
+
+pub(crate) fn is_worse(kind: FaultKind, now: &Side, before: &Side) -> bool {
     if kind == FaultKind::Delay {
         let durations = now.stats().stats.p50_nanos.zip(before.stats().stats.p95_nanos);
         return durations

@@ -17,11 +17,8 @@ use executor::QueryError;
 use infrastructure::{Certainty, Facts, Inspection, Metrics, ObjectKind, Problem, ProblemKind, Services};
 use insights::query_text::for_service;
 use model::{SeriesError, TimeRange};
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::sync::Arc;
-
-/// Most findings of each kind.
-const FOUND_MAX: usize = 30;
 
 /// What the metrics of a tenant say about its hosts and workloads.
 #[derive(Default)]
@@ -40,7 +37,11 @@ impl Platform {
         let watch = context.guard.for_series();
         let metrics = Metrics { source, watch: &watch, is_remote: sources.spans.has_external() };
         let range = TimeRange { end: context.request.range.end.min(context.guard.now()), ..context.request.range };
-        Platform::inspect(metrics, range, sources, down_nodes).unwrap_or_default()
+        let inspected = Platform::inspect(metrics, range, sources, down_nodes);
+        if matches!(inspected, Err(SeriesError::Stopped(_))) {
+            context.note_unread_metric();
+        }
+        inspected.unwrap_or_default()
     }
 
     fn inspect(
@@ -72,7 +73,6 @@ impl Platform {
             return Ok(Vec::new());
         }
         let services = find_services(context, sources);
-        let mut counts: HashMap<ProblemKind, usize> = HashMap::new();
         let mut faults: Vec<RelatedFinding> = Vec::new();
         for problem in candidates {
             // An earlier episode of the same trouble is not reported beside the present one.
@@ -83,17 +83,11 @@ impl Platform {
             if is_known {
                 continue;
             }
-            let count = counts.entry(problem.facts.kind).or_default();
-            if *count == FOUND_MAX {
-                context.has_more = true;
-                continue;
-            }
             let Some(fault) = describe(context, evidence, problem, &services)? else { continue };
             let related = RelatedFinding::from_pods(fault, evidence.sample);
             // The effects of a lost node show before it has been lost for a minute. Without it, each would be an incident.
             if problem.certainty == Certainty::Confirmed || found.iter().any(|effect| related.explains(effect)) {
                 faults.push(related);
-                *count += 1;
             }
         }
         Ok(faults)

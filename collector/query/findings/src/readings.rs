@@ -19,7 +19,7 @@ use insights::NodeKind;
 use insights::grid::CELLS;
 use insights::query_text::for_service;
 use model::{LabelSet, SeriesSource, Value};
-use promql::{Engine, Query, Settings, Steps};
+use promql::{Engine, PromqlError, Query, Settings, Steps};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
@@ -95,8 +95,8 @@ const DOWN_LASTS: Duration = Duration::from_secs(30);
 const USUAL_VALUES_MIN: usize = 4;
 /// The shortest step of a query.
 const STEP_MS_MIN: i64 = 15_000;
-/// Most findings of each kind.
-const FOUND_MAX: usize = 30;
+/// Most other instances that a finding names.
+const NAMED_MAX: usize = 30;
 
 /// The values of one instance or queue over the examined time.
 pub(crate) struct Reading {
@@ -240,19 +240,13 @@ impl Readings {
                 let is_concurrent = known.until.is_none_or(|until| until >= fault.since)
                     && fault.until.is_none_or(|until| until >= known.since);
                 if is_concurrent && let Some((ours, other)) = fault.detail.as_mut().zip(known.detail) {
-                    ours.names.extend(other.names.into_iter().take(FOUND_MAX));
+                    ours.names.extend(other.names.into_iter().take(NAMED_MAX));
                 }
             }
             by_position.insert(key, fault);
         }
         let mut found: Vec<RelatedFinding> = Vec::new();
         for mut fault in by_position.into_values() {
-            if found.iter().filter_map(RelatedFinding::fault).filter(|known| known.kind == fault.kind).count()
-                == FOUND_MAX
-            {
-                context.has_more = true;
-                continue;
-            }
             // A JVM with an agent and a scraped endpoint has two names. Its spans have only one.
             let traced: Vec<_> = evidence.sample.instances.values().flat_map(|instance| &instance.names).collect();
             if let Some(detail) = &mut fault.detail
@@ -474,11 +468,11 @@ impl Reader<'_> {
         // Steps are aligned to multiples of their length, so the last one may be nearly a step old. A second evaluation
         // adds the value at the end of the range.
         let first_ms = (first_ms.div_euclid(step_ms) * step_ms).min(last_ms);
-        let mut all = evaluate_range(&engine, template, Steps { first_ms, last_ms, step_ms });
+        let mut all = evaluate_range(self.context, &engine, template, Steps { first_ms, last_ms, step_ms });
         let latest = if all.is_empty() || last_ms % step_ms == 0 {
             Vec::new()
         } else {
-            evaluate_range(&engine, template, Steps { first_ms: last_ms, last_ms, step_ms })
+            evaluate_range(self.context, &engine, template, Steps { first_ms: last_ms, last_ms, step_ms })
         };
         let latest: HashMap<LabelSet, f64> =
             latest.into_iter().filter_map(|series| Some((series.labels, *series.samples.values.first()?))).collect();
@@ -558,8 +552,16 @@ fn latest_value(series: &Series) -> f64 {
 }
 
 /// Evaluates a query template over a range. A failed query gives no series.
-fn evaluate_range(engine: &Engine<'_>, template: &str, steps: Steps) -> Vec<promql::Series> {
+fn evaluate_range(
+    context: &FindingsContext<'_>,
+    engine: &Engine<'_>,
+    template: &str,
+    steps: Steps,
+) -> Vec<promql::Series> {
     let found = Query::parse(&template.replace('$', "")).and_then(|query| engine.range(&query, steps));
+    if matches!(found, Err(PromqlError::Stopped(_))) {
+        context.note_unread_metric();
+    }
     let Ok(promql::Value::Matrix(all)) = found.map(|output| output.value) else { return Vec::new() };
     all
 }

@@ -21,8 +21,8 @@ use std::collections::{BTreeMap, BTreeSet};
 const SHARE_MIN: f64 = 0.2;
 /// They are this many times as frequent as before.
 const TIMES_MORE: f64 = 3.0;
-/// Most services that are counted.
-const SERVICES_MAX: usize = 8;
+/// Services that are counted even if fewer findings are requested.
+const EXAMINED_MIN: usize = 8;
 
 /// Operations, each with how many of its requests are refused.
 type Series<'a> = Vec<(&'a Operation, Vec<Cell>)>;
@@ -40,9 +40,11 @@ pub(crate) fn refusals(
     let sample = evidence.sample;
     let mut candidates = candidates(context, sample);
     candidates.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
-    context.has_more |= candidates.len() > SERVICES_MAX;
+    context.keep_examined(&mut candidates, EXAMINED_MIN, |candidate| {
+        candidate.operations.first().map_or("", |operation| &operation.service)
+    });
     let mut found = Vec::new();
-    for candidate in candidates.iter().take(SERVICES_MAX) {
+    for candidate in &candidates {
         let Some(fault) = counted(context, evidence, candidate)? else { continue };
         found.push(RelatedFinding::from_spans(fault, sample, &candidate.operations, &|at| is_refused(sample, at)));
     }

@@ -7,6 +7,7 @@ use model::TimeRange;
 pub struct FindingsRequest {
     /// The range to examine. It must have an end.
     pub range: TimeRange,
-    /// Most findings of each kind: the most harmful ones.
+    /// Most findings of each kind: the most harmful ones. Each detector examines at least this many candidates.
+    /// With a [`Watch`](crate::Watch), all findings are returned, and `usize::MAX` examines all candidates.
     pub limit: usize,
 }

@@ -22,6 +22,8 @@ pub struct FindingsResult {
     pub releases: Vec<Release>,
     /// There may be more findings than the limit: weaker candidates were not examined.
     pub has_more: bool,
+    /// Some metric had too many series for the memory, so its faults are missing.
+    pub lacks_metrics: bool,
     /// How many records and spans were looked at.
     pub scanned: u64,
     /// Why findings may be missing.

@@ -47,7 +47,7 @@ const AROUND_EXAMPLE: Duration = Duration::from_secs(30);
 /// The producers of this many messages of an operation are looked for, this far back, when they are not in a slice.
 const PRODUCERS_MAX: usize = 12;
 const PRODUCER_LOOKBACK: Duration = Duration::from_secs(30 * 60);
-/// Consumers whose producers are looked for.
+/// Consumers whose producers are looked for, unless a watcher looks.
 const CONSUMERS_MAX: usize = 4;
 
 /// Which spans a read selects.
@@ -73,7 +73,7 @@ pub(crate) struct Sample {
     pub(crate) statements: HashMap<u64, Box<str>, TextHash>,
     /// The instances that have sent the spans.
     pub(crate) instances: HashMap<u64, Instance>,
-    causes: Vec<Cause>,
+    causes: spans::Causes,
     /// The times of which all failed spans were read.
     failures_read: Vec<TimeRange>,
     /// The times that were read completely, ascending.
@@ -163,7 +163,7 @@ impl Sample {
         if !self.class(at).is_error {
             return None;
         }
-        Some(self.spans[at].cause.map_or(&Cause::Unknown, |index| &self.causes[usize::from(index)]))
+        Some(self.spans[at].cause.map_or(&Cause::Unknown, |index| &self.causes.list[usize::from(index)]))
     }
 
     /// The spans of an operation that failed in a range, the earliest first, each with its cause.
@@ -237,7 +237,7 @@ impl Sample {
                 let were_paired = early.iter().any(|at| self.producer(*at).is_some());
                 (were_paired && orphans.len() * 2 > late.len()).then(|| spread(orphans, PRODUCERS_MAX))
             })
-            .take(CONSUMERS_MAX)
+            .take(context.followed_max(CONSUMERS_MAX))
             .flatten();
         let of_any: Vec<Filter> =
             orphans.filter_map(|at| TraceId::new(self.spans[at].trace_id)).map(trace_id_filter).collect();
@@ -273,7 +273,7 @@ impl Sample {
         for read in pieces.iter().flat_map(|readers| readers.iter()) {
             let classes = self.classes.absorb(&read.classifier.classes);
             let causes: Vec<Option<u16>> =
-                read.causes.iter().cloned().map(|cause| spans::cause_index(&mut self.causes, cause)).collect();
+                read.causes.list.iter().cloned().map(|cause| self.causes.index(cause)).collect();
             self.instances.extend(read.instances.clone());
             for mut span in read.spans.iter().copied() {
                 span.class = classes[span.class as usize];

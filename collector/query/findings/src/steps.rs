@@ -30,8 +30,8 @@ const PART_MAX: f64 = 0.7;
 const FADING_PART: f64 = 0.75;
 /// Most steps that a finding names.
 const NAMED_MAX: usize = 3;
-/// Most services that are reported.
-const SERVICES_MAX: usize = 5;
+/// Services that are reported even if fewer findings are requested.
+const EXAMINED_MIN: usize = 5;
 /// A deployment this near may have changed any log line.
 const NEAR_RELEASE: Duration = Duration::from_secs(15 * 60);
 
@@ -114,9 +114,10 @@ fn missing(
         all.sort_by(|left, right| right.episode.likelier.total_cmp(&left.episode.likelier));
     }
     services.sort_by(|left, right| right[0].episode.likelier.total_cmp(&left[0].episode.likelier));
-    context.has_more |= services.len() > SERVICES_MAX;
+    let count = EXAMINED_MIN.max(context.request.limit);
+    context.has_more |= services.len() > count;
     let mut found = Vec::new();
-    for all in services.iter().take(SERVICES_MAX) {
+    for all in services.iter().take(count) {
         // A call says more than the line that logs it.
         let first = all
             .iter()

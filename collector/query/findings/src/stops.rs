@@ -35,8 +35,6 @@ const DROP_PART_MAX: f64 = 0.4;
 const PAUSES_TIMES: f64 = 3.0;
 /// Requests that are looked at to learn who sends them.
 const SENDERS_SAMPLED: usize = 50;
-/// Most stops that are counted.
-const STOPS_MAX: usize = 100;
 
 /// The requests of a service, or its messages from one queue.
 struct Work<'a> {
@@ -72,8 +70,7 @@ pub(crate) fn stops(
             let mut work = Work::new(evidence, operations, &seconds);
             // Most work never pauses, so its senders need not be looked for.
             let may_stop = work.counts[work.begins.min(end)..end].contains(&0.0) || work.drop(context, end).is_some();
-            context.has_more |= may_stop && found.len() >= STOPS_MAX;
-            if !may_stop || found.len() >= STOPS_MAX {
+            if !may_stop {
                 continue;
             }
             work.compare_with_senders(evidence);

@@ -24,8 +24,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 const SUBSCRIPTION_KEY: &str = "messaging.destination.subscription.name";
-/// Most subscriptions of one topic that are counted.
-const SUBSCRIPTIONS_MAX: usize = 8;
 /// Up to this many messages that fail again and again are to blame, rather than their consumer.
 const POISON_MESSAGES_MAX: usize = 3;
 /// A dead letter shows in the metrics at most this long after its last attempt.
@@ -47,9 +45,8 @@ pub(crate) fn faults(
         }
     }
     by_subscription.retain(|_, spans| spans.len() as u64 >= BAD_MIN);
-    context.has_more |= by_subscription.len() > SUBSCRIPTIONS_MAX;
     let mut found = Vec::new();
-    for (subscription, spans) in by_subscription.into_iter().take(SUBSCRIPTIONS_MAX) {
+    for (subscription, spans) in by_subscription {
         let own = Draft { service: subscription.into(), passed_on_by: Vec::new(), ..draft.clone() };
         let query_text = format!("{of_topic} {}", equals(SUBSCRIPTION_KEY, subscription));
         found.extend(count(context, evidence, &own, &query_text, &spans)?);

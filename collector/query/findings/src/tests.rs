@@ -1,6 +1,7 @@
 mod afternoons;
 mod cache;
 mod causes;
+mod crowds;
 mod environments;
 mod exceptions;
 mod fleet;

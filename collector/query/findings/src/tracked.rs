@@ -3,6 +3,7 @@
 //! Always true:
 //! - a tracked finding keeps its id, its start and its baseline when the examined time has moved past them;
 //! - it ends only when its work is seen to go well. Missing data is not recovery;
+//! - one that a person has closed is ongoing again when it gets clearly worse ([`super::worsening`]);
 //! - the symptoms of a tracked fault are not tracked themselves, since the next fault may have the same ones.
 //!
 //! Start at [`merge`]. [`super::life`] decides what is tracked.
@@ -22,6 +23,7 @@ use crate::sources::FindingsSources;
 use crate::stops::count_sent;
 use crate::tracked_incident::TrackedIncident;
 use crate::waits::median_wait;
+use crate::worsening::revived;
 use basics::Timestamp;
 use executor::QueryError;
 use insights::query_text::for_service;
@@ -101,19 +103,31 @@ pub(crate) fn merge(
         {
             fault.narrow();
         }
-        let tracked = &tracked;
         let until = match tracked.until() {
             // The range lies in the past, and the finding was still ongoing at its end.
             Some(until) if until >= range.end => None,
-            Some(until) => {
-                let is_open_again = starts.iter().any(|other| other.until().is_none() && other.is_same_as(tracked));
-                if !is_open_again && let Some(again) = recurrence(context, checks, incident, tracked, seen)? {
-                    found.extend(detected.take().map(|candidate| candidate.with(again)));
-                }
+            Some(until) if starts.iter().any(|other| other.until().is_none() && other.is_same_as(&tracked)) => {
                 Some(until)
             }
-            None => find_end(context, checks, incident, tracked, seen, &starts)?,
+            Some(until) => {
+                let Checks { sources, evidence, .. } = checks;
+                if let Some(again) = recurrence(context, checks, incident, &tracked, seen)? {
+                    found.extend(detected.take().map(|candidate| candidate.with(again)));
+                    Some(until)
+                } else if incident.is_dismissed
+                    && sources.watch.is_some()
+                    && !is_reported_anew(&tracked, until, found, &starts)
+                    && let Some(worse) = revived(context, sources, evidence, incident, &tracked, seen)?
+                {
+                    tracked = worse;
+                    None
+                } else {
+                    Some(until)
+                }
+            }
+            None => find_end(context, checks, incident, &tracked, seen, &starts)?,
         };
+        let tracked = &tracked;
         // A finding that has just ended is returned even if its end lies before the range. Otherwise the watcher would
         // never close it.
         let is_newly_closed = until.is_some() && tracked.until().is_none();
@@ -134,6 +148,16 @@ pub(crate) fn merge(
         found.push(current);
     }
     Ok(())
+}
+
+/// Whether a finding that began after `closed` reports the same trouble, or a later fault in its service that makes it look worse.
+fn is_reported_anew(tracked: &Finding, closed: Timestamp, found: &[RelatedFinding], starts: &[Finding]) -> bool {
+    let kind = |finding: &Finding| finding.fault().map(|fault| fault.kind);
+    let mut others = found.iter().map(|related| &related.finding).chain(starts);
+    others.any(|other| {
+        let is_same = other.until().is_none() && other.since() > closed && other.is_same_as(tracked);
+        is_same || (kind(other) == kind(tracked) && is_successor(tracked, closed, other))
+    })
 }
 
 fn has_same_start(tracked: &Finding, found: &Finding) -> bool {

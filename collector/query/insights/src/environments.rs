@@ -12,7 +12,7 @@ use std::time::Duration;
 
 /// Most environments that are told apart, and as many again of production. The records of further ones are found only without an
 /// environment.
-const ENVIRONMENTS_MAX: usize = 50;
+const ENVIRONMENTS_MAX: usize = 1_000;
 /// The steps of a range in which the first record of an environment is placed.
 const STEPS: u32 = 360;
 

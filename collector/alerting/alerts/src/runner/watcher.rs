@@ -4,7 +4,10 @@
 //! - a change of an incident is synced before its notification leaves. If the disk fails, the notification leaves anyway;
 //! - all tenants together take at most one part in [`REST_FACTOR`] of a core while they are calm, and one in
 //!   [`URGENT_REST_FACTOR`] otherwise. Within that, incidents never make the looks rarer;
+//! - a look examines all candidates. When that is too much, or incidents are too many, the [`shortfall`] is an alert itself;
 //! - of several collectors on one ClickHouse, the holder of a lease looks and notifies.
+
+mod shortfall;
 
 use super::lease::{Lease, Need, Role};
 use super::{Evaluator, TIMEOUT_MIN};
@@ -15,6 +18,7 @@ use executor::QueryGuard;
 use findings::{FindingsRequest, FindingsSources, Severity, TrackedIncident, Watch, Watcher};
 use model::TimeRange;
 use service::{StopFlag, timers};
+use shortfall::Shortfall;
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
@@ -29,10 +33,9 @@ const REST_FACTOR: u32 = 100;
 const URGENT_REST_FACTOR: u32 = 10;
 /// A look that takes less does not count among those that share the time.
 const CHEAP_CHECK: Duration = Duration::from_millis(5);
-/// The range of a look, its time limit and its number of findings.
+/// The range of a look, and its time limit.
 const CHECK_RANGE: Duration = Duration::from_secs(15 * 60);
 const CHECK_TIMEOUT: Duration = Duration::from_secs(60);
-const CHECK_FINDINGS: usize = 300;
 /// Data is live once it has been at most this old for this long.
 const FRESH: Duration = Duration::from_secs(60);
 /// The figures of an open incident are saved this often.
@@ -64,6 +67,7 @@ struct WatchedTenant {
     fresh_since: Option<Timestamp>,
     is_live: bool,
     is_record_failing: bool,
+    shortfall: Shortfall,
     /// The incidents that were last sent, and when they are resent.
     sent: Vec<SentState>,
     resend_at: Duration,
@@ -174,7 +178,7 @@ impl IncidentWatcher {
         let sources = FindingsSources { cache, watch: Some(Watch { is_live: watched.is_live }), ..sources };
         let request = FindingsRequest {
             range: TimeRange { start: now.saturating_sub(CHECK_RANGE), end: now },
-            limit: CHECK_FINDINGS,
+            limit: watched.shortfall.candidates_max(now),
         };
         let guard = QueryGuard::new(clock.clone(), clock.monotonic() + CHECK_TIMEOUT, stop.flag(), memory.clone());
         let result = match findings::findings(sources, &request, &guard) {
@@ -199,6 +203,10 @@ impl IncidentWatcher {
                 Some(_) | None => StoredIncident { incident, sender: this_collector, renewed: now },
             })
             .collect();
+        let open_count = next.iter().filter(|stored| stored.incident.closed.is_none()).count();
+        if watched.shortfall.note_check(&result, open_count, now) {
+            watched.resend_at = Duration::ZERO;
+        }
         if !was_unsaved
             && !stored.iter().any(|old: &StoredIncident| {
                 old.sender == this_collector && old.incident.closed.is_none() && now.since(old.renewed) >= SAVE_INTERVAL
@@ -272,6 +280,10 @@ impl IncidentWatcher {
             for labels in incident_labels(incident) {
                 alerts.push(build_alert(incident, book.sent_labels(tenant, &labels), context));
             }
+        }
+        if let Some(mut alert) = watched.shortfall.alert(self.evaluator.locale.language, now) {
+            alert.labels = book.sent_labels(tenant, &alert.labels);
+            alerts.push(alert);
         }
         self.evaluator.send(AlertBatch { alerts, validity: TIMEOUT_MIN, external_url: external.url.clone() });
     }

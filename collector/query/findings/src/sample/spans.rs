@@ -9,7 +9,7 @@ use executor::scanning::{Accumulator, ENTRY_BYTES, HeldMemory, Matches, Parallel
 use executor::{QueryError, QueryGuard};
 use model::{AddedAttribute, Filter, SpanKind, Stream, Value};
 use record_store::traffic::{ClassColumns, Classifier, Detail, Names, linked_keys, pairing_key};
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 /// The memory of a span while it is read, and with its places in the sample's tables.
 pub(super) const SPAN_BYTES: u64 = 3 * size_of::<SampledSpan>() as u64;
@@ -22,8 +22,8 @@ const GRPC_CLIENT_ERRORS: [u16; 7] = [3, 5, 6, 7, 8, 9, 16];
 const SCHEDULED_KEYS: [&str; 1] = ["celery.eta"];
 /// The attributes that identify an instance; the first that a resource has counts.
 const INSTANCE_KEYS: [&str; 3] = ["k8s.pod.name", "service.instance.id", "host.name"];
-/// Most causes of failures that are told apart.
-const CAUSES_MAX: usize = 256;
+/// The memory of a cause in a reader and in the sample, with the longest name.
+const CAUSE_BYTES: u64 = 1_024;
 
 /// A process or a pod.
 #[derive(Debug, Clone)]
@@ -88,16 +88,24 @@ impl StatusCode {
     }
 }
 
-/// The index of a cause in a list, to which it is added if there is room.
-pub(super) fn cause_index(all: &mut Vec<Cause>, cause: Cause) -> Option<u16> {
-    let index = all.iter().position(|other| *other == cause).unwrap_or(all.len());
-    if index >= CAUSES_MAX {
-        return None;
+/// Numbers the causes of failures.
+#[derive(Debug, Default)]
+pub(super) struct Causes {
+    pub(super) list: Vec<Cause>,
+    indexes: BTreeMap<Cause, u16>,
+}
+
+impl Causes {
+    /// The index of a cause, which is added if it is new. `None` beyond 65,536 causes; such failures count as of unknown cause.
+    pub(super) fn index(&mut self, cause: Cause) -> Option<u16> {
+        if let Some(index) = self.indexes.get(&cause) {
+            return Some(*index);
+        }
+        let index = u16::try_from(self.list.len()).ok()?;
+        self.list.push(cause.clone());
+        self.indexes.insert(cause, index);
+        Some(index)
     }
-    if index == all.len() {
-        all.push(cause);
-    }
-    u16::try_from(index).ok()
 }
 
 /// Adds the instance of a stream to `all`, and returns its key.
@@ -157,7 +165,7 @@ pub(super) fn read(
 pub(super) struct Reader {
     pub(super) classifier: Classifier,
     pub(super) spans: Vec<SampledSpan>,
-    pub(super) causes: Vec<Cause>,
+    pub(super) causes: Causes,
     pub(super) instances: HashMap<u64, Instance>,
     /// The memory of its spans in a sample.
     pub(super) held: u64,
@@ -166,7 +174,7 @@ pub(super) struct Reader {
 impl Reader {
     pub(super) fn new() -> Reader {
         let classifier = Classifier::new(Detail { names: Names::Frequent, has_attributes: true });
-        Reader { classifier, spans: Vec::new(), causes: Vec::new(), instances: HashMap::new(), held: 0 }
+        Reader { classifier, spans: Vec::new(), causes: Causes::default(), instances: HashMap::new(), held: 0 }
     }
 }
 
@@ -241,7 +249,7 @@ impl Accumulator for Reader {
                 nanos: durations[row].max(0),
                 class,
                 status,
-                cause: cause.and_then(|cause| cause_index(&mut self.causes, cause)),
+                cause: cause.and_then(|cause| self.causes.index(cause)),
                 instance,
                 is_scheduled: is_consumer && scheduled.values(row).next().is_some(),
                 is_in_slice: false,
@@ -249,7 +257,8 @@ impl Accumulator for Reader {
             });
         }
         let table_bytes = 2 * self.classifier.memory_bytes() + 4 * ENTRY_BYTES * self.instances.len() as u64;
-        let more = (self.spans.len() as u64 * SPAN_BYTES + table_bytes).saturating_sub(self.held);
+        let cause_bytes = self.causes.list.len() as u64 * CAUSE_BYTES;
+        let more = (self.spans.len() as u64 * SPAN_BYTES + table_bytes + cause_bytes).saturating_sub(self.held);
         self.held += more;
         held.take(more)
     }

@@ -2,7 +2,6 @@
 //!
 //! Clocks are compared only within a service. Between services, durations are.
 
-use super::spans::cause_index;
 use super::{NONE, Sample};
 use crate::cause::Cause;
 use crate::operations::Operation;
@@ -78,7 +77,7 @@ impl Sample {
             }
         }
         for (request, cause) in inherited {
-            self.spans[request].cause = cause_index(&mut self.causes, Cause::InStep(Box::new(cause)));
+            self.spans[request].cause = self.causes.index(Cause::InStep(Box::new(cause)));
         }
     }
 

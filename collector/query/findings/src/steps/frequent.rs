@@ -30,8 +30,8 @@ const STEP_NANOS_MIN: i64 = 20_000_000;
 const LASTS_MIN: Duration = Duration::from_secs(40);
 /// Spans from which a median or a statement is taken.
 const SAMPLED_SPANS: usize = 30;
-/// Most findings.
-const FOUND_MAX: usize = 8;
+/// Steps that are counted even if fewer findings are requested.
+const EXAMINED_MIN: usize = 8;
 
 /// A step that has become frequent in the requests of an operation.
 pub(super) struct FrequentStep {
@@ -106,9 +106,9 @@ pub(super) fn faults(
     steps.sort_by_key(|step| (step.draft.first().clone(), !step.is_call, std::cmp::Reverse(step.nanos)));
     steps.dedup_by(|next, known| next.draft.operations == known.draft.operations);
     steps.sort_by_key(|step| !context.is_current(step.draft.episode));
-    context.has_more |= steps.len() > FOUND_MAX;
+    context.keep_examined(&mut steps, EXAMINED_MIN, |step| &step.draft.service);
     let mut found = Vec::new();
-    for FrequentStep { mut draft, .. } in steps.into_iter().take(FOUND_MAX) {
+    for FrequentStep { mut draft, .. } in steps {
         draft.exclude_other_faults(context, evidence);
         let query_text = evidence.time_series.query(&draft.operations);
         let Some((fault, measured)) = measure_episode(context, evidence, &draft, &query_text, context.window())? else {

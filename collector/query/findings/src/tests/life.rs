@@ -148,6 +148,45 @@ fn an_incident_that_a_person_has_closed_stays_closed() {
     assert_eq!(watch(&scene, (34 * 60..60 * 60).step_by(120), &mut tracked), []);
 }
 
+/// Opens the incident of a scene, closes it by hand in minute 36, and returns what happens in these minutes.
+fn after_dismissal(scene: &Scene, minutes: std::ops::Range<i64>) -> (Vec<Event>, TrackedIncident) {
+    let mut tracked = Vec::new();
+    watch(scene, (33 * 60..36 * 60).step_by(60), &mut tracked);
+    assert_eq!(tracked.len(), 1);
+    tracked[0].dismiss(scene.time(36 * 60));
+    let events = watch(scene, minutes.map(|minute| minute * 60), &mut tracked);
+    tracked.retain(|incident| incident.closed.is_none());
+    assert_eq!(tracked.len(), 1, "{events:?}");
+    (events, tracked.remove(0))
+}
+
+#[test]
+fn an_incident_that_a_person_has_closed_opens_again_when_it_gets_clearly_worse() {
+    // One request in so many fails: before and after it gets worse, and the minute in which it does.
+    for (before, after, minute) in [(5, 1, 42), (40, 5, 42), (2, 1, 130)] {
+        let scene = Scene::new((minute + 8) * 60, |second| {
+            let fails = second >= BEGINS && second % if second < minute * 60 { before } else { after } == 0;
+            let fails_other = second >= BEGINS && (second + 1) % if second < minute * 60 { before } else { after } == 0;
+            let other = in_trace(2, [failed_if(fails_other, request("api", "GET /", 20))]);
+            other.chain([failed_if(fails, request("api", "GET /", 20))]).collect()
+        });
+        let (events, incident) = after_dismissal(&scene, minute - 4..minute + 8);
+        assert!(matches!(events[..], [(at, "opens")] if at > minute), "{events:?}");
+        let headline = format!("api: {}% errors in GET /", 100 / after);
+        assert_eq!((incident.findings[0].headline(), incident.severity.name()), (headline, "critical"));
+    }
+}
+
+#[test]
+fn an_error_that_a_person_has_accepted_opens_an_incident_when_it_multiplies() {
+    let scene = Scene::new(50 * 60, |second| {
+        let is_logged = second >= BEGINS && (second % 10 == 0 || second >= 42 * 60);
+        [line("store", 1, 9, "saved")].into_iter().chain(is_logged.then(|| line("store", 1, 17, "disk full"))).collect()
+    });
+    let (events, _) = after_dismissal(&scene, 38..50);
+    assert!(matches!(events[..], [(43..=45, "opens")]), "{events:?}");
+}
+
 #[test]
 fn an_incident_that_gets_clearly_worse_is_sent_once_more_with_its_present_figures() {
     let scene = Scene::new(900, |second| {

@@ -23,7 +23,7 @@ pub(super) const ENDS: i64 = 33 * 60;
 pub(super) struct Scene {
     pub(super) logs: Snapshot,
     pub(super) spans: Snapshot,
-    metrics: MetricStore,
+    pub(super) metrics: MetricStore,
     seconds: i64,
 }
 
@@ -118,6 +118,17 @@ impl Scene {
 
     /// The findings of the 15 minutes before a second.
     pub(super) fn detect_at(&self, second: i64, tracked: &[TrackedIncident], watch: Option<Watch>) -> FindingsResult {
+        self.detect_up_to(10, second, tracked, watch)
+    }
+
+    /// Like [`Scene::detect_at`], with this limit in the request.
+    pub(super) fn detect_up_to(
+        &self,
+        limit: usize,
+        second: i64,
+        tracked: &[TrackedIncident],
+        watch: Option<Watch>,
+    ) -> FindingsResult {
         let metrics = self.metrics.snapshot(TENANT);
         let sources = FindingsSources {
             metrics: Some(&metrics),
@@ -126,7 +137,7 @@ impl Scene {
             ..FindingsSources::new(&self.logs, &self.spans)
         };
         let range = TimeRange { start: self.time(second - 15 * 60), end: self.time(second) };
-        let result = findings(sources, &FindingsRequest { range, limit: 10 }, &unlimited_guard()).unwrap();
+        let result = findings(sources, &FindingsRequest { range, limit }, &unlimited_guard()).unwrap();
         assert_eq!(result.cut_short, None);
         result
     }
