@@ -2,6 +2,9 @@
 
 mod charts;
 pub(crate) mod incidents;
+pub(crate) mod recording;
+mod reloading;
+pub(crate) mod sampled;
 mod searches;
 mod silences;
 pub(crate) mod slos;

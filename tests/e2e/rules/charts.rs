@@ -145,7 +145,7 @@ fn exported_searches_of_logs_give_the_results_of_their_panels() {
 }
 
 #[test]
-fn saved_rules_fire_on_promql_and_on_a_statistic_with_a_bounded_number_of_alerts() {
+fn saved_rules_fire_on_promql_and_on_a_statistic_with_an_alert_for_each_group() {
     let dir = tempfile::tempdir().unwrap();
     let process = OutriggerProcess::start_accepting(&plan(dir.path(), json!({})), DEADLINE).unwrap();
     send(&process, 3);
@@ -161,7 +161,7 @@ fn saved_rules_fire_on_promql_and_on_a_statistic_with_a_bounded_number_of_alerts
         assert_eq!(status, 200, "{response}");
     }
     let mut want: Vec<String> =
-        kinds.iter().take(10).map(|kind| format!("{kind}: The value is 1, above the threshold of 0")).collect();
+        kinds.iter().map(|kind| format!("{kind}: The value is 1, above the threshold of 0")).collect();
     want.insert(0, "qa: The value is 30%, below the threshold of 50%".to_owned());
     wait_for(&json!(want), || {
         each(&read(process.web, "/api/v1/alerts")["data"]["alerts"], |alert| {
@@ -169,4 +169,38 @@ fn saved_rules_fire_on_promql_and_on_a_statistic_with_a_bounded_number_of_alerts
             format!("{}: {}", subject.unwrap_or_default(), alert["annotations"]["summary"].as_str().unwrap_or_default())
         })
     });
+}
+
+#[test]
+fn a_saved_rule_with_too_many_groups_alerts_on_the_worst_and_counts_the_others() {
+    let dir = tempfile::tempdir().unwrap();
+    let process = OutriggerProcess::start_accepting(&plan(dir.path(), json!({})), DEADLINE).unwrap();
+    // The worst group comes last by name.
+    let mut kinds: Vec<String> = (0..1_200).map(|number| format!("type{number}")).collect();
+    kinds.extend(vec!["worst".to_owned(); 3]);
+    send_errors(&process, &kinds.iter().map(|kind| (kind.as_str(), Duration::from_secs(5))).collect::<Vec<_>>());
+    let rule = json!({ "name": "Types", "signal": "logs", "q": "* | stats count() by order.type", "above": 0 });
+    assert_eq!(call(process.web, None, "/api/v1/rules/saved/add", &rule).0, 200);
+    let alerts = testkit::eventually("the alerts", || {
+        read(process.web, "/api/v1/alerts")["data"]["alerts"].as_array().filter(|alerts| !alerts.is_empty()).cloned()
+    });
+    assert!(alerts.iter().any(|alert| alert["labels"]["order_type"] == "worst"));
+    let rest = alerts.iter().find(|alert| alert["labels"]["outrigger_overflow"] == "true").unwrap();
+    assert!(rest["annotations"]["summary"].as_str().unwrap().starts_with("At least 201 more series"), "{rest}");
+    assert_eq!(alerts.len(), 1_001);
+}
+
+#[test]
+fn a_search_with_more_groups_than_a_result_has_rows_still_alerts_on_the_worst() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("rules.yml");
+    fs::write(&path, "groups: [{ name: g, rules: [{ alert: Types, search: '* | stats count() by order.type' }] }]")
+        .unwrap();
+    let process = OutriggerProcess::start_accepting(&plan(dir.path(), json!({ "files": [path] })), DEADLINE).unwrap();
+    let mut kinds: Vec<String> = (0..10_100).map(|number| format!("type{number}")).collect();
+    kinds.extend(vec!["worst".to_owned(); 3]);
+    send_errors(&process, &kinds.iter().map(|kind| (kind.as_str(), Duration::ZERO)).collect::<Vec<_>>());
+    let query = percent_encoded(r#"count(ALERTS{order_type="worst"} or ALERTS{outrigger_overflow="true"})"#);
+    let count = || read(process.web, &format!("/api/v1/query?query={query}"))["data"]["result"][0]["value"][1].clone();
+    wait_for(&json!("2"), count);
 }

@@ -297,3 +297,17 @@ fn sampling_keeps_traces_with_their_logs_and_the_figures_of_services_right() {
     let address = fleet.clickhouse.nodes[0].http;
     crate::ingestion_rules::check_sampling(&format!("clickhouse: {{ url: \"http://{address}\" }}"));
 }
+
+#[test]
+fn rules_count_sampled_records_by_their_weights() {
+    let fleet = Fleet::for_one_server();
+    let address = fleet.clickhouse.nodes[0].http;
+    crate::rules::sampled::check_weights(&format!("clickhouse: {{ url: \"http://{address}\" }}"));
+}
+
+#[test]
+fn recorded_series_survive_a_kill() {
+    let fleet = Fleet::for_one_server();
+    let address = fleet.clickhouse.nodes[0].http;
+    crate::rules::recording::check_kill(&format!("clickhouse: {{ url: \"http://{address}\" }}"));
+}

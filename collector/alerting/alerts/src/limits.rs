@@ -51,8 +51,8 @@ pub(crate) const SAVED_RULE_PROMQL_BYTES_MAX: usize = 8 << 10;
 pub(crate) const SAVED_RULE_PROMQL_REGEX_BYTES_MAX: isize = 8 << 20;
 /// The longest time that a value must be beyond its threshold.
 pub(crate) const SAVED_RULE_FOR_MINUTES_MAX: u16 = 1_440;
-/// The alerts of one saved rule. Further series or groups raise none.
-pub(crate) const SAVED_RULE_ALERTS_MAX: usize = 10;
+/// The series or groups of one saved rule that get an alert each: the worst. One more alert counts the others.
+pub(crate) const SAVED_RULE_ALERTS_MAX: usize = 1_000;
 /// The memory of all tenants' incidents. Beyond it changes are not saved, and alerts are still sent.
 pub(crate) const INCIDENTS_BYTES_MAX: u64 = 64 << 20;
 /// An ended incident cannot be deleted sooner, because the watcher must first send its end. One look can delay that by a minute.

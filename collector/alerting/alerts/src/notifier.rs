@@ -67,7 +67,7 @@ const REASON_BYTES_MAX: usize = 300;
 const MESSAGE_ALERTS_MAX: usize = 500;
 /// Unsent alerts per receiver. Beyond this new ones are dropped and counted; those that still fire return a minute
 /// later.
-const UNSENT_MAX: usize = 10_000;
+const UNSENT_MAX: usize = 100_000;
 /// Firing alerts per receiver whose time of delivery is remembered. Further ones are shown as unsent.
 const DELIVERED_MAX: usize = 100_000;
 /// How long sending may continue at shutdown. Alerts that still fire are sent again after the next start.

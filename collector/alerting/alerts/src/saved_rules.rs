@@ -3,8 +3,8 @@
 //!
 //! Always true:
 //! - a saved rule is evaluated from the same text that is exported as a rule file;
-//! - it has at most [`SAVED_RULE_ALERTS_MAX`] alerts and no template of the caller's, and adds no labels but `service` and
-//!   `environment`.
+//! - it has no template of the caller's, and adds no labels but `service` and `environment`;
+//! - its worst [`SAVED_RULE_ALERTS_MAX`] series or groups have an alert each, and one more alert counts the others.
 
 mod threshold;
 mod validation;
@@ -15,12 +15,14 @@ use crate::limits::{SAVED_RULE_ALERTS_MAX, SAVED_RULES_BYTES_MAX, SAVED_RULES_PE
 use crate::locale::Language;
 use basics::{ByteReader, Disk, ErrorClass, StateFormat, StateLayout, TenantName, Timestamp};
 use model::{ENVIRONMENT_KEYS, Field, Filter, GroupColumn, Pipe, Present, Signal, StatColumn};
+use rules::{AlertLimit, RuleFile};
 use serde_json::json;
 use service::ApiError;
 use service::tenant_file::{Entry, TenantFile, put_text};
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 use threshold::{Direction, RuleSource, Threshold, ThresholdUnit};
 
 /// What stands in the place of a file's name in the groups of saved rules.
@@ -66,27 +68,29 @@ impl SavedRule {
         format!("groups:\n{}", rules.iter().map(|rule| rule.group(language)).collect::<String>())
     }
 
+    /// Reads [`SavedRule::file`] for evaluation, and limits the alerts of each rule.
+    pub(crate) fn parse_all(rules: &[SavedRule], language: Language, interval: Duration) -> RuleFile {
+        let mut file = RuleFile::parse(SAVED_RULES_FILE, &SavedRule::file(rules, language), interval);
+        for rule in rules {
+            let is_lower_worse = rule.threshold.direction == Direction::Below;
+            file.limit_alerts(&rule.name, AlertLimit { count: SAVED_RULE_ALERTS_MAX, is_lower_worse });
+        }
+        file
+    }
+
     /// The `expr` or the `search` of the rule, with its comparison.
-    ///
-    /// Beyond the limit of alerts, the same series or groups are kept at each evaluation. Keeping the highest values
-    /// would resolve and fire alerts whenever their order changes.
     pub fn query(&self) -> String {
         let q = &self.q;
         let Threshold { direction, value, unit } = self.threshold;
         let operator = direction.operator();
         let RuleSource::Records(signal) = self.source else {
-            return format!("limitk({SAVED_RULE_ALERTS_MAX}, ({q}) {operator} {value})");
+            return format!("({q}) {operator} {value}");
         };
-        let Some((function, groups)) = self.last_stats() else {
+        let Some((function, _)) = self.last_stats() else {
             return format!("{q} | stats count() as matches | where matches {operator} {value}");
         };
         let column = search_lang::field_name(&function.column(), signal);
-        let compared = format!("{q} | where {column} {operator} {value}{}", unit.search_suffix());
-        if groups.is_empty() {
-            return compared;
-        }
-        let keys: Vec<String> = groups.iter().map(|group| search_lang::field_name(&group.column(), signal)).collect();
-        format!("{compared} | sort by {} | limit {SAVED_RULE_ALERTS_MAX}", keys.join(", "))
+        format!("{q} | where {column} {operator} {value}{}", unit.search_suffix())
     }
 
     /// Its search, parsed; `None` for PromQL.

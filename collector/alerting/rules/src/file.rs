@@ -11,6 +11,7 @@ use crate::group::{Group, RuleState};
 use crate::limits::{PARSED_BYTES_PER_BYTE, QUOTED_NAME_CHARS_MAX, WINDOW_MAX, YAML_BYTES_MAX};
 use crate::log_metric::LogMetric;
 use crate::notation::{documents, read_duration};
+use crate::overflow::AlertLimit;
 use crate::rule::{AlertRule, InvalidRule, Rule, RuleKind, RuleQuery};
 use crate::search::{Records, Search};
 use crate::template::Template;
@@ -138,6 +139,13 @@ impl RuleFile {
             self.problems.push(problem);
         }
         self
+    }
+
+    /// Limits the alerts of each rule in the group with this name.
+    pub fn limit_alerts(&mut self, group: &str, limit: AlertLimit) {
+        for named in self.groups.iter_mut().filter(|named| named.name == group) {
+            named.alert_limit = Some(limit);
+        }
     }
 
     /// The number of its valid rules.

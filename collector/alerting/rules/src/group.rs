@@ -2,9 +2,10 @@
 
 use crate::alert::{Alert, AlertState, RESEND_INTERVAL};
 use crate::error::RuleError;
-use crate::limits::{ENDED_ALERTS_MAX, LATE_ATTEMPTS_MAX, REST_FACTOR, SLOW_SEARCH};
+use crate::limits::{ENDED_ALERTS_MAX, LATE_ATTEMPTS_MAX, REST_FACTOR, SEARCH_ROWS_MAX, SLOW_SEARCH};
 use crate::link::Links;
 use crate::log_metric::LogMetric;
+use crate::overflow::{self, AlertLimit};
 use crate::querier::{Querier, point_number, points_of};
 use crate::rule::{AlertRule, Rule, RuleKind, RuleQuery};
 use crate::search::{KnownGroups, LateAlerts, Schedule, Search, Sequences};
@@ -49,6 +50,8 @@ pub struct Group {
     /// For the templates of its alerts.
     pub external: External,
     pub(crate) rules: Vec<RuleState>,
+    /// Applies to its alerting rules. Without one, only searches are limited, by the rows of a result.
+    pub(crate) alert_limit: Option<AlertLimit>,
     /// Its rules are in no file any more, so their results are empty.
     pub(crate) is_removed: bool,
     /// Says which data of other collectors its last evaluation lacked.
@@ -152,6 +155,7 @@ impl Group {
             limit: 0,
             rules: rules.into_iter().map(RuleState::new).collect(),
             external: External::default(),
+            alert_limit: None,
             is_removed: false,
             missing: None,
             holds_alerts: false,
@@ -196,8 +200,13 @@ impl Group {
                 Err(invalid) => Err(RuleError::Invalid(invalid.reason.clone())),
             };
             let mut expander = Expander::new(querier, &self.external, query_ms);
-            let samples = points.and_then(|points| {
+            let samples = points.and_then(|mut points| {
                 self.check_limit(points.len())?;
+                if let Some(limit) = self.alert_limit.or_else(|| state.search_limit())
+                    && state.is_alerting()
+                {
+                    limit.apply(&mut points, query_ms);
+                }
                 if !self.is_removed {
                     state.resume(now_ms, self.interval);
                 }
@@ -438,7 +447,13 @@ impl RuleState {
         let newest = records.newest_sequences(search.signal);
         let alerted = self.history.alerts.values().filter(|alert| alert.is_active());
         let alerted = alerted.filter_map(|alert| search.group(&request, &alert.labels));
-        let table = self.history.groups.search(request.clone(), newest.clone(), alerted, records);
+        let alerted: Vec<_> = alerted.collect();
+        let groups = &mut self.history.groups;
+        let mut table = groups.search(request.clone(), newest.clone(), alerted.iter().cloned(), records);
+        let has_too_many = table.as_ref().is_ok_and(|table| table.rows.len() > SEARCH_ROWS_MAX);
+        if has_too_many && matches!(self.rule.kind, RuleKind::Alert(_)) {
+            table = groups.search(search.worst_rows(request.clone()), newest.clone(), alerted.into_iter(), records);
+        }
         if table.is_ok()
             && let RuleKind::Alert(rule) = &self.rule.kind
             && self.rule.includes_late_records()
@@ -485,7 +500,20 @@ impl RuleState {
         Ok(points.collect())
     }
 
+    /// The last row of a full result stands for all further ones.
+    fn search_limit(&self) -> Option<AlertLimit> {
+        let search = self.rule.search()?;
+        Some(AlertLimit { count: SEARCH_ROWS_MAX - 1, is_lower_worse: search.is_lower_worse })
+    }
+
+    fn is_alerting(&self) -> bool {
+        matches!(self.rule.kind, RuleKind::Alert(_))
+    }
+
     fn annotations(&self, rule: &AlertRule, point: &Point, expander: &mut Expander<'_>) -> Vec<(String, String)> {
+        if let Some(summary) = overflow::summary(point) {
+            return vec![("summary".to_owned(), summary)];
+        }
         let mut annotations = Vec::new();
         for (name, template) in &rule.annotations {
             annotations.push((name.clone(), expander.expand(&rule.name, template, &point.labels, point_number(point))));

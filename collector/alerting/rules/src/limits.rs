@@ -37,7 +37,7 @@ pub(crate) const TEST_SAMPLES_MAX: usize = 10_000_000;
 /// Evaluations of the rules in one unit test. A test that needs more fails.
 pub(crate) const TEST_EVALUATIONS_MAX: i64 = 1_000_000;
 
-/// Rows in the result of a search rule. With more, the rule fails and its alerts stay as they were.
+/// Rows in the result of a search rule. With more, a recording rule fails, and an alerting rule keeps the worst and says so in an alert.
 pub const SEARCH_ROWS_MAX: usize = 10_000;
 /// Bytes of a label that a search yields. The rest is cut off, and rows that become equal are merged.
 pub const SEARCH_LABEL_BYTES_MAX: usize = 1_024;

@@ -96,9 +96,9 @@ impl RuleSet {
         self.groups.iter().flat_map(|group| &group.rules).any(|state| state.history.has_state())
     }
 
-    /// Its alerts, including those whose end is still being sent.
-    pub fn alert_count(&self) -> usize {
-        self.groups.iter().flat_map(Group::alerts).count()
+    /// The alerts of removed rules, whose end is still being sent.
+    pub fn removed_alert_count(&self) -> usize {
+        self.groups.iter().filter(|group| group.is_removed).flat_map(Group::alerts).count()
     }
 
     /// Lets search rules without a saved state count the late records after this sequence of a collector, which arrive before their

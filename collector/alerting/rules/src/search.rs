@@ -21,7 +21,7 @@ use crate::limits::{LINK_VALUE_BYTES_MAX, SEARCH_ROWS_MAX};
 use crate::log_metric::LogMetric;
 use basics::Timestamp;
 use model::{CollectorId, Field, Filter, GroupColumn, LabelSet, Pipe, Present, Signal, StatColumn, StatFunction};
-use model::{Literal, SortKey, StatGroup, TimeRange, Zone};
+use model::{Comparison, Literal, SortKey, StatGroup, TimeRange, Zone};
 use promql::{Point, Series, Steps};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -149,6 +149,8 @@ pub struct Search {
     pub(crate) group_retention: Duration,
     /// What its last `where` pipes make of a count of 0.
     at_zero: silence::ZeroVerdict,
+    /// Its last `where` asks for values below a threshold.
+    pub(crate) is_lower_worse: bool,
     /// The columns of its result, except those that a `parse` adds to a table.
     columns: Arc<[(String, Role)]>,
     /// Its line and column in its file.
@@ -174,12 +176,16 @@ impl Search {
     /// # Errors
     /// What is wrong with it.
     pub fn parse(text: &str, signal: Signal, window: Duration) -> Result<Search, RuleError> {
-        let (group_retention, at_zero, columns, position) = Default::default();
-        let mut search =
-            Search { text: text.trim().into(), signal, window, group_retention, at_zero, columns, position };
+        let (group_retention, at_zero, is_lower_worse, columns, position) = Default::default();
+        let text = text.trim().into();
+        let mut search = Search { text, signal, window, group_retention, at_zero, is_lower_worse, columns, position };
         let pipes = search.request(0)?.pipes;
         let columns = output_columns(&pipes);
         search.at_zero = silence::ZeroVerdict::from_pipes(&pipes);
+        search.is_lower_worse = matches!(
+            pipes.iter().rfind(|pipe| matches!(pipe, Pipe::Where(_))),
+            Some(Pipe::Where(Filter::Compare { comparison: Comparison::Less | Comparison::LessOrEqual, .. }))
+        );
         if columns.iter().any(|(_, role)| *role == Role::TimeBucket) {
             return Err(RuleError::Invalid(
                 "each time bucket would be a new alert; remove the interval from `by` and set `window`".to_owned(),
@@ -236,6 +242,16 @@ impl Search {
         let earlier = self.request(time_ms - YEAR_MS).ok()?;
         ((&request.filter, &request.pipes) == (&earlier.filter, &earlier.pipes) && request.can_slide())
             .then_some(request)
+    }
+
+    /// Narrows a request with too many rows to the worst ones that a result can have.
+    pub(crate) fn worst_rows(&self, mut request: SearchRequest) -> SearchRequest {
+        if let Some((column, _)) = self.statistic() {
+            let field = Field::Attribute(column.as_str().into());
+            request.pipes.push(Pipe::Sort(vec![SortKey { field, is_descending: !self.is_lower_worse }]));
+        }
+        request.pipes.push(Pipe::Limit(SEARCH_ROWS_MAX as u64));
+        request
     }
 
     fn statistic(&self) -> Option<&(String, Role)> {
@@ -336,7 +352,7 @@ fn is_aggregate(pipe: &Pipe) -> bool {
 fn top_as_stats(field: &Field, count: u32) -> [Pipe; 5] {
     let counted = Field::Attribute("count".into());
     let is_counted =
-        Filter::Compare { field: counted.clone(), comparison: model::Comparison::Greater, literal: Literal::Int(0) };
+        Filter::Compare { field: counted.clone(), comparison: Comparison::Greater, literal: Literal::Int(0) };
     [
         Pipe::Where(Filter::Exists(field.clone())),
         count_by(Some(StatGroup::Field(field.clone()))),

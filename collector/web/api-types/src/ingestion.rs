@@ -118,7 +118,7 @@ pub struct Account {
     #[serde(default)]
     pub rules: Vec<RuleEffect>,
     /// Records that were received since the process started, by protocol: `otlp`, `remote_write`, `loki`, `elasticsearch`,
-    /// `zipkin`, `syslog`, `scrape`, or `file` for `outrigger send`.
+    /// `zipkin`, `syslog`, `scrape`, `file` for `outrigger send`, or `rule` for recorded samples.
     #[serde(default)]
     pub received_by_protocol: BTreeMap<String, u64>,
     pub is_balanced: bool,

@@ -86,10 +86,11 @@ fn is_stored(response: &Receiver<Result<Receipt, IngestError>>) -> bool {
             }
             true
         }
+        // Neither a stop, whose last seal writes the samples, nor a slow log loses them.
+        Ok(Err(IngestError::Stopping)) | Err(_) => false,
         Ok(Err(error)) => {
             tracing::warn!(error = error_chain(&error), "cannot log recorded samples; a crash may lose them");
             false
         }
-        Err(_) => false,
     }
 }

@@ -8,7 +8,7 @@
 use super::leadership::HandOver;
 use super::published::{self, Health, PublishedState};
 use super::{AlertFile, Evaluator, Leadership, POLL_INTERVAL};
-use crate::saved_rules::{SAVED_RULES_FILE, SavedRule};
+use crate::saved_rules::SavedRule;
 use crate::slos::{SAVED_SLOS_FILE, SavedSlo};
 use basics::{ByteReader, StateFormat, TenantName};
 use rules::{ALERT_STATE_FORMAT, RuleFile, RuleSet};
@@ -29,10 +29,9 @@ const REST_FACTOR: u32 = 4;
 const PAUSE_MIN: Duration = Duration::from_millis(1);
 /// Arrivals of records change the state all the time. Without a notification it is saved only this often.
 const SAVE_INTERVAL: Duration = Duration::from_secs(5);
-/// A tenant's changes wait while it has more alerts than this. Ends are resent for 15 minutes, so a tenant that keeps
-/// adding and removing rules would otherwise fill the queues of the receivers. It exceeds what a tenant's rules can
-/// raise at once, so a rule that keeps firing can always be removed.
-const ALERTS_MAX: usize = 1_000;
+/// A tenant's changes wait while its removed rules have more alerts than this. Their ends are resent for 15 minutes, so a tenant
+/// that keeps adding and removing rules would otherwise fill the queues of the receivers.
+const REMOVED_ALERTS_MAX: usize = 10_000;
 
 /// The thread that evaluates saved rules.
 pub struct SavedRulesRunner {
@@ -173,7 +172,7 @@ impl SavedRulesRunner {
         let Evaluator { book, external, clock, .. } = &self.evaluator;
         let Some(tenant) = self.tenants.get_mut(name) else { return };
         let is_same = tenant.source.as_ref().map(|old| *old == source);
-        if is_same.is_some_and(|is_same| is_same || tenant.rules.alert_count() > ALERTS_MAX) {
+        if is_same.is_some_and(|is_same| is_same || tenant.rules.removed_alert_count() > REMOVED_ALERTS_MAX) {
             return;
         }
         let slo_file = match &source.slos {
@@ -184,8 +183,7 @@ impl SavedRulesRunner {
             // This keeps their alerts from being resolved.
             Err(reason) => RuleFile::unreadable(SAVED_SLOS_FILE, reason.clone(), self.interval),
         };
-        let text = SavedRule::file(&source.rules, book.language());
-        let files = vec![RuleFile::parse(SAVED_RULES_FILE, &text, self.interval), slo_file];
+        let files = vec![SavedRule::parse_all(&source.rules, book.language(), self.interval), slo_file];
         self.file.is_unsaved |= tenant.rules.has_state();
         tenant.parsed = self.leadership.is_shared().then(|| files.clone());
         tenant.rules.replace(files, external);

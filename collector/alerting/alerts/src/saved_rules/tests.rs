@@ -92,7 +92,7 @@ fn a_statistic_is_compared_in_its_unit_and_raises_a_bounded_number_of_alerts() {
     assert_eq!(query("* | stats p95(duration) as value"), "* | stats p95(duration) as value | where value > 0.25s");
     assert_eq!(
         query("* | stats avg(size) by service, name"),
-        "* | stats avg(size) by service, name | where \"avg(size)\" > 0.25 | sort by service, name | limit 10"
+        "* | stats avg(size) by service, name | where \"avg(size)\" > 0.25"
     );
 }
 
@@ -103,7 +103,7 @@ fn promql_is_limited_to_its_environment_and_cannot_escape_its_comparison() {
     };
     let saved = rule("up # or all").unwrap();
     let matchers = r#"deployment_environment_name=~"qa|", deployment_environment=~"qa|""#;
-    assert_eq!(saved.query(), format!("limitk(10, (up{{{matchers}}}) < 1)"));
+    assert_eq!(saved.query(), format!("(up{{{matchers}}}) < 1"));
     let file = SavedRule::file(&[saved], Language::English);
     assert!(file.contains("for: 5m\n") && file.contains(r#"labels: { environment: "qa" }"#), "{file}");
     let many_patterns: Vec<String> = (0..100).map(|number| format!("a{{b=~\"x{number}.*y\"}}")).collect();
