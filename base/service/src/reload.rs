@@ -1,7 +1,7 @@
 //! Decides when to re-read files that the operator may replace while the process runs. Every such file is watched here.
 //!
 //! Always true:
-//! - the first read does not wait; a later version is read only when it is complete, as [`file`] decides;
+//! - the first read does not wait; a later version is read only when it is complete, as `reload/file.rs` decides;
 //! - a version that changes while it is read is discarded;
 //! - a version counts as read only if reading succeeded, so a transient error is retried at the next check;
 //! - a persistent error is reported once per version of the files.

@@ -2,7 +2,6 @@
 
 /// The last thing that a writer did to a file since it has been watched.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[cfg_attr(not(target_os = "linux"), expect(dead_code, reason = "only Linux reports writes"))]
 pub(crate) enum LastWrite {
     /// Nothing was reported, or the writer has closed the file.
     Unknown,

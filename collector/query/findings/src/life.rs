@@ -107,7 +107,7 @@ impl Watcher {
                 open.update(findings, now);
             } else if is_urgent
                 && first_seen.is_some_and(|seen| findings.iter().any(|finding| is_due(finding, seen, now)))
-                && make_room(&mut all, incident, now)
+                && free_capacity(&mut all, incident, now)
             {
                 open(&mut all, incident, findings, now);
             } else if is_urgent {
@@ -191,7 +191,7 @@ fn was_late(finding: &Finding, now: Timestamp, old: &Finding, closed: Timestamp)
 }
 
 /// Whether another incident may open. At the limit, this closes one that is no more urgent.
-fn make_room(all: &mut [TrackedIncident], incident: &Incident, now: Timestamp) -> bool {
+fn free_capacity(all: &mut [TrackedIncident], incident: &Incident, now: Timestamp) -> bool {
     if all.iter().filter(|known| known.closed.is_none()).count() < OPEN_INCIDENTS_MAX {
         return true;
     }

@@ -67,7 +67,7 @@ impl ChatBody {
     /// A template that fails, or whose result is not the JSON that it should be.
     pub(super) fn render(&self, alerts: &[Alert], external_url: &str) -> Result<String, String> {
         let mut alerts = without_superseded(alerts);
-        // Of the alerts that changed together, a message has room for the first few.
+        // Of the alerts that changed together, a message lists only the first few.
         alerts.sort_by_cached_key(|alert| {
             let environment = alert.labels.get("environment");
             let is_elsewhere = !environment.is_empty() && !model::Environment::is_production(environment);

@@ -160,21 +160,24 @@ fn after_dismissal(scene: &Scene, minutes: std::ops::Range<i64>) -> (Vec<Event>,
     (events, tracked.remove(0))
 }
 
+/// One request in `before` fails when the incident is closed by hand, and one in `after` from a later minute on.
+#[track_caller]
+fn check_worsening(before: i64, after: i64, minute: i64) {
+    let scene = Scene::new((minute + 6) * 60, |second| {
+        let interval = if second < minute * 60 { before } else { after };
+        let fails = |offset: i64| second >= BEGINS && (second + offset) % interval == 0;
+        let other = in_trace(2, [failed_if(fails(1), request("api", "GET /", 20))]);
+        other.chain([failed_if(fails(0), request("api", "GET /", 20))]).collect()
+    });
+    let (events, incident) = after_dismissal(&scene, minute - 2..minute + 6);
+    assert!(matches!(events[..], [(at, "opens")] if at > minute), "{events:?}");
+    let headline = format!("api: {}% errors in GET /", 100 / after);
+    assert_eq!((incident.findings[0].headline(), incident.severity.name()), (headline, "critical"));
+}
+
 #[test]
 fn an_incident_that_a_person_has_closed_opens_again_when_it_gets_clearly_worse() {
-    // One request in so many fails: before and after it gets worse, and the minute in which it does.
-    for (before, after, minute) in [(5, 1, 42), (40, 5, 42), (2, 1, 130)] {
-        let scene = Scene::new((minute + 8) * 60, |second| {
-            let fails = second >= BEGINS && second % if second < minute * 60 { before } else { after } == 0;
-            let fails_other = second >= BEGINS && (second + 1) % if second < minute * 60 { before } else { after } == 0;
-            let other = in_trace(2, [failed_if(fails_other, request("api", "GET /", 20))]);
-            other.chain([failed_if(fails, request("api", "GET /", 20))]).collect()
-        });
-        let (events, incident) = after_dismissal(&scene, minute - 4..minute + 8);
-        assert!(matches!(events[..], [(at, "opens")] if at > minute), "{events:?}");
-        let headline = format!("api: {}% errors in GET /", 100 / after);
-        assert_eq!((incident.findings[0].headline(), incident.severity.name()), (headline, "critical"));
-    }
+    check_worsening(5, 1, 40);
 }
 
 #[test]
@@ -265,6 +268,28 @@ fn a_stored_incident_that_is_cut_off_is_refused() {
 
 mod suite_properties {
     use super::*;
+
+    #[test]
+    fn a_closed_incident_opens_again_when_it_becomes_critical_or_gets_worse_after_hours() {
+        check_worsening(40, 5, 42);
+        check_worsening(2, 1, 130);
+    }
+
+    #[test]
+    fn a_filling_disk_that_a_person_has_accepted_opens_its_incident_again_when_it_is_full() {
+        use query_testkit::cluster::{Cluster, Recorder};
+        let cluster = |second: i64| {
+            let mut cluster = Cluster::shop();
+            if second >= 20 * 60 {
+                cluster.node("node-2").disk = if second < 42 * 60 { 0.915 } else { 0.995 };
+            }
+            cluster
+        };
+        let scene = Scene::new(55 * 60, |_| Vec::new()).with_cluster(Recorder::all(5)[0], &cluster);
+        let (events, incident) = after_dismissal(&scene, 38..55);
+        assert!(matches!(events[..], [(42.., "opens")]), "{events:?}");
+        assert_eq!(incident.severity.name(), "critical");
+    }
 
     #[test]
     fn a_modest_rise_does_not_flap() {

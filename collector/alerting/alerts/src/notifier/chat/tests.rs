@@ -183,3 +183,17 @@ fn a_message_says_that_an_alert_counts_sampled_records() {
     let body = ready("slack").1.render(&[sampled], URL).unwrap();
     assert!(body.contains("`cart is down` · `includes sampled records`"), "{body}");
 }
+
+#[test]
+fn a_message_lists_production_first_among_alerts_that_began_together() {
+    let in_environment = |service: &str, environment: &str| {
+        let mut alert = alert(service);
+        let labels = alert.labels.iter().cloned().chain([("environment".into(), environment.into())]);
+        alert.labels = LabelSet::new(labels.collect());
+        alert
+    };
+    let mut alerts: Vec<Alert> = (0..30).map(|number| in_environment(&format!("app{number}"), "dev")).collect();
+    alerts.push(in_environment("payment", "production"));
+    let body = ready("slack").1.render(&alerts, URL).unwrap();
+    assert!(body.contains("payment is down"), "{body}");
+}
