@@ -10,7 +10,7 @@ use api::NameIndexes;
 use api::{Api, ApiState, ViewStore};
 use api_core::state::SignalStore;
 use api_core::state::{MetricStores, QueryState};
-use basics::{Clock, Disk, MemoryBudget, TenantName};
+use basics::{Clock, Disk, DiskFloor, MemoryBudget, TenantName};
 use dashboard_api::{DashboardStore, SharedResults};
 use engine::retention::RetentionSettings;
 use forwarder::{ForwardResources, ForwardRoute, Forwarder};
@@ -381,7 +381,13 @@ fn open_log(
     let dir = settings.data_dir.join(WAL_DIR);
     let segment_bytes = settings.segment_bytes;
     let budget_bytes = settings.wal_budget_bytes;
-    let wal_settings = WalSettings { segment_bytes, budget_bytes, ..WalSettings::new(dir) };
+    let wal_settings = WalSettings {
+        segment_bytes,
+        budget_bytes,
+        reserve_bytes: DiskFloor::NEW_TELEMETRY.0,
+        gives_up_spares: true,
+        ..WalSettings::new(dir)
+    };
     wal::open(disk.clone(), wal_settings, salt_seed).map_err(CollectorError::Log)
 }
 

@@ -9,7 +9,7 @@
 //! A replay does not cause a 503: Kubernetes removes a pod that is not ready from its Service, so senders could not
 //! reach a collector that can accept their telemetry.
 
-use basics::{Disk, MIB, ignore_error};
+use basics::{Disk, DiskFloor, MIB, ignore_error};
 use clickhouse_writer::Presence;
 use http::header::{CACHE_CONTROL, CONTENT_TYPE, RETRY_AFTER};
 use http::{HeaderValue, Response, StatusCode};
@@ -21,7 +21,6 @@ use service::{Health, ProcessContext, ResponseBody, full};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
-use wal::limits::RESERVE_BYTES;
 
 /// Reports the collector's readiness; the process records anything else it waits for in its [`Health`].
 #[derive(Clone)]
@@ -40,6 +39,8 @@ struct ReadinessFacts {
     waiting: Vec<(String, String)>,
     /// Free space on the disk of the data directory; `None` when unknown.
     free_bytes: Option<u64>,
+    /// The free space below which new telemetry is refused.
+    floor_bytes: u64,
     is_bucket_failing: bool,
     is_clickhouse_behind: bool,
     is_replaying: bool,
@@ -73,6 +74,7 @@ impl Readiness {
         respond(&ReadinessFacts {
             waiting,
             free_bytes,
+            floor_bytes: DiskFloor::NEW_TELEMETRY.bytes_on(&*self.disk, &self.data_dir).unwrap_or(0),
             is_bucket_failing,
             is_clickhouse_behind: self.clickhouse.as_ref().is_some_and(Presence::is_behind),
             is_replaying,
@@ -113,7 +115,7 @@ fn degraded(facts: &ReadinessFacts) -> BTreeMap<String, String> {
             "new data is not reaching ClickHouse, and waits in the write-ahead log; see the server log for details";
         degraded.insert("clickhouse".to_owned(), reason.into());
     }
-    if let Some(free_bytes) = facts.free_bytes.filter(|free_bytes| *free_bytes < RESERVE_BYTES) {
+    if let Some(free_bytes) = facts.free_bytes.filter(|free_bytes| *free_bytes < facts.floor_bytes) {
         let free_mib = free_bytes / MIB;
         let reason =
             format!("only {free_mib} MiB free; requests will be refused when the write-ahead log needs a new segment");

@@ -16,6 +16,9 @@ pub enum OpenMode {
     ReadWrite,
     /// Must not exist yet; created with mode 0600 for reading and writing.
     CreateNew,
+    /// Like [`OpenMode::CreateNew`], for a file of telemetry. A write fails as on a full disk if it would go below
+    /// [`DiskFloor::TELEMETRY_FILES`](crate::DiskFloor::TELEMETRY_FILES).
+    CreateTelemetry,
 }
 
 /// One name in a directory.
@@ -50,6 +53,10 @@ pub trait Disk: Send + Sync + 'static {
     fn sync_dir(&self, dir: &Path) -> io::Result<()>;
     /// Bytes that an unprivileged process may still write to the file system of `dir`.
     fn free_bytes(&self, dir: &Path) -> io::Result<u64>;
+    /// The size of the file system of `dir`. A disk that does not know it counts as large.
+    fn total_bytes(&self, _dir: &Path) -> io::Result<u64> {
+        Ok(u64::MAX)
+    }
 }
 
 /// An open file with positioned reads and writes. May be shared by threads.

@@ -1,6 +1,8 @@
 //! The operating system's file system, by positioned reads and writes.
 
 use crate::disk::{Disk, DiskEntry, DiskFile, OpenMode};
+use crate::disk_floor::DiskFloor;
+use rustix::fs::StatVfs;
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, IoSlice};
 use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt};
@@ -20,9 +22,10 @@ impl Disk for OsDisk {
         match mode {
             OpenMode::Read => &mut options,
             OpenMode::ReadWrite => options.write(true),
-            OpenMode::CreateNew => options.write(true).create_new(true).mode(0o600),
+            OpenMode::CreateNew | OpenMode::CreateTelemetry => options.write(true).create_new(true).mode(0o600),
         };
-        Ok(Box::new(OsFile(options.open(path)?)))
+        let floor = (mode == OpenMode::CreateTelemetry).then_some(DiskFloor::TELEMETRY_FILES);
+        Ok(Box::new(OsFile { file: options.open(path)?, floor }))
     }
 
     fn create_dir_all(&self, path: &Path) -> io::Result<()> {
@@ -68,43 +71,72 @@ impl Disk for OsDisk {
     }
 
     fn free_bytes(&self, dir: &Path) -> io::Result<u64> {
-        let stat = rustix::fs::statvfs(dir)?;
-        Ok(stat.f_bavail.saturating_mul(stat.f_frsize))
+        Ok(free_bytes(&rustix::fs::statvfs(dir)?))
+    }
+
+    fn total_bytes(&self, dir: &Path) -> io::Result<u64> {
+        Ok(total_bytes(&rustix::fs::statvfs(dir)?))
     }
 }
 
-struct OsFile(File);
+fn free_bytes(stat: &StatVfs) -> u64 {
+    stat.f_bavail.saturating_mul(stat.f_frsize)
+}
+
+fn total_bytes(stat: &StatVfs) -> u64 {
+    stat.f_blocks.saturating_mul(stat.f_frsize)
+}
+
+struct OsFile {
+    file: File,
+    /// The free space that writes to this file must leave.
+    floor: Option<DiskFloor>,
+}
+
+impl OsFile {
+    fn check_floor(&self, slices: &[IoSlice<'_>]) -> io::Result<()> {
+        let Some(floor) = self.floor else { return Ok(()) };
+        let stat = rustix::fs::fstatvfs(&self.file)?;
+        let total_bytes = total_bytes(&stat);
+        let bytes: u64 = slices.iter().map(|slice| slice.len() as u64).sum();
+        if free_bytes(&stat).saturating_sub(bytes) < floor.bytes_within(total_bytes) {
+            return Err(floor.reached(total_bytes));
+        }
+        Ok(())
+    }
+}
 
 impl DiskFile for OsFile {
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
-        self.0.read_at(buffer, offset)
+        self.file.read_at(buffer, offset)
     }
 
     fn write_at(&self, slices: &[IoSlice<'_>], offset: u64) -> io::Result<usize> {
+        self.check_floor(slices)?;
         match slices {
             [] => Ok(0),
-            [piece] => self.0.write_at(piece, offset),
+            [piece] => self.file.write_at(piece, offset),
             many => {
                 let first = &many[..many.len().min(SLICES_PER_WRITE_MAX)];
-                Ok(rustix::io::pwritev(&self.0, first, offset)?)
+                Ok(rustix::io::pwritev(&self.file, first, offset)?)
             }
         }
     }
 
     fn len(&self) -> io::Result<u64> {
-        Ok(self.0.metadata()?.len())
+        Ok(self.file.metadata()?.len())
     }
 
     fn set_len(&self, bytes: u64) -> io::Result<()> {
-        self.0.set_len(bytes)
+        self.file.set_len(bytes)
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        self.0.sync_data()
+        self.file.sync_data()
     }
 
     fn sync_all(&self) -> io::Result<()> {
-        self.0.sync_all()
+        self.file.sync_all()
     }
 }
 

@@ -374,7 +374,7 @@ impl World {
 impl Disk for FaultyDisk {
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Box<dyn DiskFile>> {
         let mut world = self.world();
-        let is_creating = mode == OpenMode::CreateNew;
+        let is_creating = matches!(mode, OpenMode::CreateNew | OpenMode::CreateTelemetry);
         let fault = world.begin(if is_creating { Call::Create } else { Call::Open })?;
         let found = match world.names.find(path) {
             Some(Node::File(file)) => Some(file),

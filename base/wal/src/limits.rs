@@ -73,9 +73,6 @@ pub(crate) const FILL_PAUSE: Duration = Duration::from_millis(1);
 /// Bodies up to this length are copied into the batch; longer ones are passed to the write call in place.
 pub(crate) const COPIED_SLICE_BYTES_MAX: usize = 8 * 1024;
 
-/// Default free space below which no new file is begun: what positions, parts and the operator still need.
-pub const RESERVE_BYTES: u64 = 64 * MIB;
-
 /// Default pause between two attempts to leave the refusing or read-only state.
 pub const PROBE_INTERVAL: Duration = Duration::from_secs(5);
 

@@ -190,6 +190,12 @@ impl SharedLog {
         self.state.lock()
     }
 
+    /// The bytes that new files may take before the disk is down to the reserve.
+    pub(crate) fn bytes_above_reserve(&self) -> Result<u64, WalError> {
+        let WalSettings { dir, reserve_bytes, .. } = &self.settings;
+        basics::DiskFloor(*reserve_bytes).bytes_above(&*self.disk, dir).map_err(WalError::disk("inspect", dir))
+    }
+
     pub(crate) fn path_of_file(&self, number: u64) -> PathBuf {
         self.settings.dir.join(format!("{number:016x}.wal"))
     }

@@ -100,9 +100,8 @@ impl SegmentPreparer {
     fn prepare(&self, path: &Path) -> Result<(), WalError> {
         let settings = &self.shared.settings;
         let disk = &self.shared.disk;
-        let free_bytes = disk.free_bytes(&settings.dir).map_err(WalError::disk("inspect", &settings.dir))?;
         // Twice, because the writer must not find the disk full while this one is filled.
-        if free_bytes < settings.reserve_bytes.saturating_add(2 * settings.segment_bytes) {
+        if self.shared.bytes_above_reserve()? < 2 * settings.segment_bytes {
             return Err(WalError::DiskFull);
         }
         let file = disk.open(path, OpenMode::CreateNew).map_err(WalError::disk("create", path))?;

@@ -1,9 +1,8 @@
 //! What an operator may choose about a log.
 
 use crate::error::WalError;
-use crate::limits::{
-    BUDGET_BYTES, PAGE_BYTES, PENDING_BYTES_MAX, PROBE_INTERVAL, RESERVE_BYTES, SEGMENT_BYTES, SEGMENT_BYTES_MIN,
-};
+use crate::limits::{BUDGET_BYTES, PAGE_BYTES, PENDING_BYTES_MAX, PROBE_INTERVAL, SEGMENT_BYTES, SEGMENT_BYTES_MIN};
+use basics::DiskFloor;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -19,8 +18,11 @@ pub struct WalSettings {
     pub budget_bytes: u64,
     /// Memory that waiting entries may take before appends are refused.
     pub pending_bytes: u64,
-    /// Free disk space below which no new file is begun.
+    /// Free disk space below which no new file is begun. It is less on a small disk, as any [`DiskFloor`] is.
     pub reserve_bytes: u64,
+    /// Below the reserve, the log deletes its spares instead of writing into them. It then takes no entries at all, which is
+    /// right if they would need more space later. A log that must drain on a full disk keeps its spares.
+    pub gives_up_spares: bool,
     /// Pause between two attempts to write again after the disk refused.
     pub probe_interval: Duration,
 }
@@ -33,7 +35,8 @@ impl WalSettings {
             segment_bytes: SEGMENT_BYTES,
             budget_bytes: BUDGET_BYTES,
             pending_bytes: PENDING_BYTES_MAX,
-            reserve_bytes: RESERVE_BYTES,
+            reserve_bytes: DiskFloor::LOGS.0,
+            gives_up_spares: false,
             probe_interval: PROBE_INTERVAL,
         }
     }

@@ -311,6 +311,9 @@ impl WalWriter {
     /// Begins a segment: one of its own length for a long entry's batch of `own_bytes`, else an ordinary one.
     fn begin_segment(&mut self, own_bytes: Option<u64>) -> Result<(), WalError> {
         let limit_bytes = own_bytes.map_or(self.shared.settings.segment_bytes, |bytes| PAGE_BYTES + bytes);
+        if self.shared.settings.gives_up_spares && self.shared.bytes_above_reserve()? == 0 {
+            self.delete_spares();
+        }
         let spare = if own_bytes.is_some() { None } else { self.take_spare() };
         let is_new = spare.is_none();
         let (path, file) = match spare {
@@ -377,6 +380,12 @@ impl WalWriter {
         }
     }
 
+    fn delete_spares(&self) {
+        while let Some(spare) = self.take_spare() {
+            ignore_error(self.shared.disk.remove_file(&spare.path), "the next start finds it to be a spare");
+        }
+    }
+
     fn take_spare(&self) -> Option<Spare> {
         let spare = self.shared.lock().spares.pop();
         self.shared.wake_preparer.notify_all();
@@ -385,10 +394,7 @@ impl WalWriter {
 
     /// A spare that is not ready is not waited for: the new file grows as it is written.
     fn create_file(&self, bytes: u64) -> Result<(PathBuf, Box<dyn DiskFile>), WalError> {
-        let settings = &self.shared.settings;
-        let free_bytes =
-            self.shared.disk.free_bytes(&settings.dir).map_err(WalError::disk("inspect", &settings.dir))?;
-        if free_bytes < settings.reserve_bytes.saturating_add(bytes) {
+        if self.shared.bytes_above_reserve()? < bytes {
             return Err(WalError::DiskFull);
         }
         let mut state = self.shared.lock();

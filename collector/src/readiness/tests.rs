@@ -5,6 +5,7 @@ fn facts(waiting: &[(&str, &str)]) -> ReadinessFacts {
     ReadinessFacts {
         waiting: waiting.iter().map(|(part, reason)| ((*part).to_owned(), (*reason).to_owned())).collect(),
         free_bytes: Some(basics::GIB),
+        floor_bytes: DiskFloor::NEW_TELEMETRY.0,
         is_bucket_failing: false,
         is_clickhouse_behind: false,
         is_replaying: true,
@@ -31,7 +32,7 @@ fn a_disk_without_room_is_reported_before_the_first_request_is_refused() {
     let full = status(Some(3 * MIB));
     assert_eq!(full["status"], "degraded");
     assert!(full["degraded"]["disk"].as_str().unwrap().starts_with("only 3 MiB free"), "{full}");
-    assert_eq!(status(Some(RESERVE_BYTES))["status"], "ready");
+    assert_eq!(status(Some(DiskFloor::NEW_TELEMETRY.0))["status"], "ready");
     assert_eq!(status(None)["status"], "ready");
 }
 

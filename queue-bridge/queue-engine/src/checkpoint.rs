@@ -21,8 +21,8 @@ use crate::deferred::Cause;
 use crate::edit::Edit;
 use crate::engine::{ENTRY_MARK, Engine, EngineShared};
 use crate::limits::{
-    FREE_BYTES_MIN, PART_BYTES, RECLAIM_PAUSE, REPLAY_BYTES, RETRY_PAUSE_MAX, RETRY_PAUSE_MIN, SEAL_BYTES,
-    STATE_AGE_MAX, STATE_BYTES_MAX,
+    PART_BYTES, RECLAIM_PAUSE, REPLAY_BYTES, RETRY_PAUSE_MAX, RETRY_PAUSE_MIN, SEAL_BYTES, STATE_AGE_MAX,
+    STATE_BYTES_MAX,
 };
 use crate::message::Message;
 use crate::part::{Part, PartWriter, part_path};
@@ -116,8 +116,8 @@ impl Engine {
         // A log that refuses them may need this very checkpoint.
         ignore_error(self.store_clocks(), "the next maintenance pass retries");
         ignore_error(self.end_expired(&mut maintenance), "the next maintenance pass retries");
-        if let Ok(free) = self.shared.disk.free_bytes(&self.shared.settings.dir) {
-            self.shared.is_disk_full.store(free < FREE_BYTES_MIN, Ordering::Relaxed);
+        if let Ok(bytes) = basics::DiskFloor::PUBLISHES.bytes_above(&*self.shared.disk, &self.shared.settings.dir) {
+            self.shared.is_disk_full.store(bytes == 0, Ordering::Relaxed);
         }
         let steady = self.shared.clocks.monotonic();
         let log = self.shared.wal.stats();

@@ -113,13 +113,10 @@ pub const RETRY_PAUSE_MAX: Duration = Duration::from_secs(30);
 pub const UNREADABLE_AFTER: Duration = Duration::from_secs(60);
 /// Fraction of the log's budget reserved for settles: a full queue must be able to drain.
 pub const SETTLE_SHARE: u64 = 4;
-/// Free disk space below which publishes are refused. The log goes on for settles until its own reserve.
-pub const FREE_BYTES_MIN: u64 = 256 * MIB;
 
 /// Longest state file that is read: all open messages with their errors, and all keys.
 pub const STATE_BYTES_MAX: u64 = 4 * 1024 * MIB;
 
 const _: () = assert!(MESSAGE_BYTES_MAX <= PUBLISH_BYTES_MAX);
 const _: () = assert!(PUBLISH_BYTES_MAX < wal::limits::ENTRY_BYTES_MAX);
-const _: () = assert!(FREE_BYTES_MIN > 2 * wal::limits::RESERVE_BYTES);
 const _: () = assert!(GROUP_BYTES * 4 <= SMALL_PART_BYTES * 4 && SMALL_PART_BYTES * 4 <= PART_BYTES);

@@ -96,3 +96,15 @@ fn the_reserve_is_left_alone() {
     let left = log.disk.free_bytes(std::path::Path::new("data")).unwrap();
     assert!(left >= reserve_bytes, "{left} bytes are left");
 }
+
+#[test]
+fn below_its_reserve_a_log_writes_into_spares_only_if_it_keeps_them() {
+    for (gives_up_spares, state) in [(false, WalState::Ok), (true, FULL)] {
+        let mut log = PlainLog::with(WalSettings { reserve_bytes: 1_000_000, gives_up_spares, ..settings() });
+        assert_eq!(log.opened.preparer.step(), Step::Worked);
+        log.disk.set_capacity(Some(900_000));
+        log.append(1, 10).unwrap();
+        log.step();
+        assert_eq!(log.stats().state, state);
+    }
+}

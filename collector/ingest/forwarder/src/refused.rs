@@ -110,7 +110,7 @@ impl RefusedStore {
         let path = self.path(position);
         let new_path = self.dir.join("new");
         ignore_error(self.disk.remove_file(&new_path), "usually there is none; one that stays cannot be created below");
-        let file = self.disk.open(&new_path, OpenMode::CreateNew)?;
+        let file = self.disk.open(&new_path, OpenMode::CreateTelemetry)?;
         file.write_all_at(&mut [headers, END_OF_HEADERS, body].map(IoSlice::new), 0)?;
         file.sync_data()?;
         self.disk.rename(&new_path, &path)?;

@@ -8,7 +8,7 @@ use crate::limits::{
 use crate::telemetry_log::TelemetryLog;
 use model::Telemetry;
 use std::sync::Arc;
-use wal::Position;
+use wal::{Position, RefusalReason, WalState};
 
 /// The handle of one store on the log.
 #[derive(Clone)]
@@ -45,7 +45,7 @@ impl LogConsumer {
     ///
     /// That is the case when they keep a quarter of the log's budget, and when a few of them have kept many sealed entries of
     /// other signals on disk: for a while, or at once if a seal costs far less. A seal costs about as much as writing
-    /// `seal_bytes` of records. Counts that were replayed are sealed at once.
+    /// `seal_bytes` of records. Counts that were replayed are sealed at once, and so is every store while the disk is full.
     pub fn is_holding_back(&self, seal_bytes: u64) -> bool {
         let wal = &self.log.wal;
         let now = self.log.clock.monotonic();
@@ -67,6 +67,9 @@ impl LogConsumer {
         // Below two segments a seal would be due again at once.
         let is_large = pinned_bytes >= (wal.stats().limit_bytes / SEAL_SHARE_OF_LOG).max(2 * wal.segment_bytes());
         let is_slow_to_replay = self.signal == Telemetry::Metrics && unsealed_bytes >= UNSEALED_METRICS_BYTES_MAX;
-        is_pinning || is_large || is_slow_to_replay || has_replayed_counts
+        // Parts are smaller than their entries, and only parts can expire.
+        let is_disk_full = wal.stats().state == WalState::Refusing { reason: RefusalReason::DiskFull };
+        let frees_disk = is_disk_full && pinned_bytes >= 2 * wal.segment_bytes();
+        is_pinning || is_large || frees_disk || is_slow_to_replay || has_replayed_counts
     }
 }

@@ -18,10 +18,10 @@ use crate::client::Bucket;
 use crate::error::BucketError;
 use crate::key::Key;
 use crate::limits::{
-    BLOCK_BYTES, BLOCK_WAIT_MAX, DISK_FREE_BYTES_MIN, FETCHES_AT_ONCE, MEMORY_BYTES_MAX, PENDING_BLOCKS_MAX,
+    BLOCK_BYTES, BLOCK_WAIT_MAX, DISK_MARGIN_BYTES, FETCHES_AT_ONCE, MEMORY_BYTES_MAX, PENDING_BLOCKS_MAX,
     PREFETCHES_AT_ONCE, READ_AHEAD_BLOCKS_MAX, SMALL_FILE_BYTES_MAX, TAIL_SHARE, UNREACHABLE_RETRY_INTERVAL,
 };
-use basics::{Disk, DiskFile, OpenMode, error_chain, ignore_error};
+use basics::{Disk, DiskFile, DiskFloor, OpenMode, error_chain, ignore_error};
 use blocks::{BlockId, Blocks, OnDisk};
 use bytes::Bytes;
 use file::CachedFile;
@@ -325,7 +325,9 @@ impl Cache {
     }
 
     fn write(&self, path: &Path, bytes: &[u8]) -> io::Result<()> {
-        if self.disk.free_bytes(&self.dir).is_ok_and(|free| free < DISK_FREE_BYTES_MIN) {
+        // The cache shrinks well before it would cause new telemetry to be refused.
+        let floor = DiskFloor(DiskFloor::NEW_TELEMETRY.0 + DISK_MARGIN_BYTES);
+        if floor.bytes_above(&*self.disk, &self.dir).is_ok_and(|above| above < bytes.len() as u64) {
             return Err(io::ErrorKind::StorageFull.into());
         }
         let file = self.disk.open(path, OpenMode::CreateNew).or_else(|_| {

@@ -63,8 +63,8 @@ pub(crate) const PREFETCHES_AT_ONCE: usize = 16;
 pub(crate) const PENDING_BLOCKS_MAX: usize = 512;
 /// Blocks that the disk has no room for are kept in this much memory. The oldest are evicted.
 pub(crate) const MEMORY_BYTES_MAX: u64 = 32 * MIB;
-/// The cache leaves this much of its disk free, and shrinks for it: the write-ahead log needs the space more.
-pub(crate) const DISK_FREE_BYTES_MIN: u64 = 256 * MIB;
+/// The cache leaves this much of its disk free above the floor for new telemetry: the write-ahead log needs the space more.
+pub(crate) const DISK_MARGIN_BYTES: u64 = 256 * MIB;
 /// The longest wait of a reader for one block. Then the read fails, and the fetch continues.
 pub(crate) const BLOCK_WAIT_MAX: Duration = Duration::from_secs(30);
 /// While the bucket is away, a reader waits this long for it, once in four such intervals. The others fail at once.

@@ -3,10 +3,11 @@
 //! Start at [`list`].
 
 use crate::server::unfinished::UNFINISHED;
+use basics::{DiskFloor, MIB, OsDisk};
 use cache_proxy::SAVED_KEYS_FILE;
 use std::fs::{self, DirBuilder, File};
 use std::io;
-use std::os::unix::fs::DirBuilderExt;
+use std::os::unix::fs::{DirBuilderExt, MetadataExt};
 use std::path::{Component, Path, PathBuf};
 
 /// The folders of the queue-bridge and the cache-proxy. All else in a data directory is the collector's.
@@ -90,6 +91,16 @@ pub(super) fn describe(entries: &[Entry]) -> String {
     held.map(|(_, kind)| kind).chain([bytes.as_str()]).collect::<Vec<_>>().join(", ")
 }
 
+/// Fails if a copy on the disk of its original would take the space that is kept for the queue and the cache.
+fn check_space(source: &Path, to: &Path) -> io::Result<()> {
+    let original = source.metadata()?;
+    // The small files of a snapshot must be copied also when a nearly full disk is backed up to another one.
+    if original.len() < MIB || original.dev() != to.metadata()?.dev() {
+        return Ok(());
+    }
+    DiskFloor::TELEMETRY_FILES.check(&OsDisk, to, original.len())
+}
+
 /// Copies entries into an existing directory, durably.
 pub(super) fn copy_all(entries: &[Entry], to: &Path) -> io::Result<()> {
     for entry in entries {
@@ -97,6 +108,7 @@ pub(super) fn copy_all(entries: &[Entry], to: &Path) -> io::Result<()> {
         if entry.bytes.is_none() {
             create_dir(&target)?;
         } else if !entry.may_link || fs::hard_link(&entry.source, &target).is_err() {
+            check_space(&entry.source, to)?;
             fs::copy(&entry.source, &target)?;
             sync(&target)?;
         }

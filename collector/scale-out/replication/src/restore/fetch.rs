@@ -74,7 +74,7 @@ async fn download(bucket: &Bucket, key: &Key, bytes: u64, disk: &dyn Disk, path:
     let temporary = path.with_added_extension("new");
     disk.create_dir_all(part_dir).map_err(PublishError::disk(part_dir))?;
     ignore_error(disk.remove_file(&temporary), "usually there is none; if one stays, creating it fails below");
-    let file = disk.open(&temporary, OpenMode::CreateNew).map_err(PublishError::disk(&temporary))?;
+    let file = disk.open(&temporary, OpenMode::CreateTelemetry).map_err(PublishError::disk(&temporary))?;
     for start in (0..bytes.div_ceil(FETCH_PIECE_BYTES)).map(|number| number * FETCH_PIECE_BYTES) {
         let piece = bucket.get_range(key, start..bytes.min(start + FETCH_PIECE_BYTES)).await?;
         file.write_all_at(&mut [IoSlice::new(&piece)], start).map_err(PublishError::disk(&temporary))?;

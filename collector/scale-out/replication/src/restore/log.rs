@@ -102,7 +102,8 @@ impl NewLog {
         let dir = adoption.dir.join(WAL_DIR);
         wal::begin_at(adoption.disk, &dir, Position(next))?;
         // All of it was acknowledged, so no budget applies.
-        let settings = WalSettings { budget_bytes: u64::MAX / 2, ..WalSettings::new(dir) };
+        let reserve_bytes = basics::DiskFloor::TELEMETRY_FILES.0;
+        let settings = WalSettings { budget_bytes: u64::MAX / 2, reserve_bytes, ..WalSettings::new(dir) };
         let wal::OpenedLog { wal, writer, .. } =
             wal::open(adoption.disk.clone(), settings, service::clock::random_u64())?;
         Ok(NewLog { wal, writer, next, failure: Arc::default() })

@@ -256,7 +256,8 @@ impl<K: PartKind> Store<K> {
     /// `None` without a disk, or when the disk does not report its free space.
     pub fn days_left(&self, settings: RetentionSettings, others_per_day: f64, now: Timestamp) -> Option<DaysLeft> {
         let dir = self.dir()?;
-        let free_bytes = ignore_error(dir.disk.free_bytes(&dir.path), "the caller reports the figure as unknown")?;
+        let free_bytes = basics::DiskFloor::NEW_TELEMETRY.bytes_above(&*dir.disk, &dir.path);
+        let free_bytes = ignore_error(free_bytes, "the caller reports the figure as unknown")?;
         let free_bytes = if self.is_bounded_by_eviction(free_bytes) { u64::MAX } else { free_bytes };
         let mut parts = Vec::new();
         self.each_retained(&mut |part, expiry| match expiry {

@@ -111,7 +111,7 @@ pub(crate) struct IndexWriter {
 
 impl IndexWriter {
     pub(crate) fn create(disk: &dyn Disk, path: &Path) -> Result<IndexWriter, PartError> {
-        let file = disk.open(path, OpenMode::CreateNew).map_err(PartError::disk("create", path))?;
+        let file = disk.open(path, OpenMode::CreateTelemetry).map_err(PartError::disk("create", path))?;
         let mut writer = IndexWriter { path: path.to_path_buf(), file, locations: Vec::new(), written: 0 };
         let mut header = MAGIC.to_vec();
         header.extend(VERSION.to_le_bytes());

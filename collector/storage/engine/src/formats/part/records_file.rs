@@ -120,7 +120,7 @@ impl RecordsWriter {
         properties: WriterProperties,
         adaptive: Range<usize>,
     ) -> Result<RecordsWriter, PartError> {
-        let file = disk.open(path, OpenMode::CreateNew).map_err(PartError::disk("create", path))?;
+        let file = disk.open(path, OpenMode::CreateTelemetry).map_err(PartError::disk("create", path))?;
         let begin = |schema: SchemaRef| {
             let options = ArrowWriterOptions::new().with_properties(properties.clone()).with_skip_arrow_metadata(true);
             let writer = ArrowWriter::try_new_with_options(Vec::new(), schema, options);

@@ -10,7 +10,7 @@ use crate::formats::hidden::HiddenSequences;
 use crate::formats::manifest::{Edit, PartEntry, PartId};
 use crate::formats::part::{MergeFailure, WrittenPart};
 use crate::lifecycle::merge_plan::{Merge, MergeCandidate, MergeReason, candidates, plan};
-use basics::{Disk, ErrorClass, TenantId, Timestamp};
+use basics::{Disk, DiskFloor, ErrorClass, TenantId, Timestamp};
 use std::cell::RefCell;
 use std::path::Path;
 use std::sync::Arc;
@@ -32,7 +32,7 @@ pub enum MergeOutcome {
     },
     /// An input was quarantined during the merge, or its index was found damaged. Nothing else has changed.
     Overtaken,
-    /// A merge is due but not urgent, and the memory budget cannot cover it at the moment.
+    /// A merge is due, but the disk has no space for its output, or it is not urgent and the memory budget cannot cover it.
     Postponed,
     /// The caller asked to stop. Nothing has changed.
     Stopped,
@@ -99,6 +99,19 @@ struct RunningMerge<P> {
 
 /// Chooses a merge among the candidates.
 type PickMerge<'a> = &'a dyn Fn(&[MergeCandidate]) -> Option<Merge>;
+
+/// Whether an output as large as the inputs leaves the space that new telemetry and seals need. A rewrite that removes records is
+/// always tried, because it frees space and its output may be small.
+fn has_space_for<P>(merge: &Merge, inputs: &[Arc<LivePart<P>>], dir: &StoreDir) -> bool {
+    match merge.reason {
+        MergeReason::Deleted | MergeReason::Expired => true,
+        MergeReason::TooMany | MergeReason::Alike => {
+            let bytes: u64 = inputs.iter().map(|input| input.entry().file_bytes()).sum();
+            // A disk that cannot report its free space fails the merge with a better error.
+            DiskFloor::NEW_TELEMETRY.bytes_above(&*dir.disk, &dir.path).ok().is_none_or(|above| bytes <= above)
+        }
+    }
+}
 
 impl<K: PartKind> Store<K> {
     /// Runs the most urgent merge or split. Seals and queries continue meanwhile, and `is_stopped` is called often. An error changes
@@ -196,6 +209,9 @@ impl<K: PartKind> Store<K> {
         merge.parts.truncate(inputs.len());
         // The other reasons cannot wait: senders may keep the budget full for ever.
         if merge.reason == MergeReason::Alike && !memory.is_complete() {
+            return Err(MergeOutcome::Postponed);
+        }
+        if !has_space_for(&merge, &inputs, &durable.dir) {
             return Err(MergeOutcome::Postponed);
         }
         durable.being_merged.extend(&merge.parts);

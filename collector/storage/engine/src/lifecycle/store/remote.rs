@@ -155,4 +155,8 @@ impl Disk for PartDisk {
     fn free_bytes(&self, dir: &Path) -> io::Result<u64> {
         self.local.free_bytes(dir)
     }
+
+    fn total_bytes(&self, dir: &Path) -> io::Result<u64> {
+        self.local.total_bytes(dir)
+    }
 }

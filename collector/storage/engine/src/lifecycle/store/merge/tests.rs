@@ -157,12 +157,12 @@ fn no_second_merge_begins_while_one_runs() {
 }
 
 #[test]
-fn a_full_disk_stops_a_merge_and_nothing_else() {
+fn a_nearly_full_disk_postpones_a_merge_and_nothing_else() {
     let disk = Arc::new(FaultyDisk::new(1));
     let (store, requests) = store_of_parts(&disk, 3);
     let used: u64 = disk.paths().iter().map(|path| disk.bytes(path).len() as u64).sum();
-    disk.set_capacity(Some(used));
-    assert!(store.merge_picked(&first_several, &|| false).is_err());
+    disk.set_capacity(Some(used + DiskFloor::NEW_TELEMETRY.0));
+    assert_eq!(store.merge_picked(&first_several, &|| false).unwrap(), MergeOutcome::Postponed);
     assert_eq!((part_dirs(&disk), store.part_stats().parts), (3, 3));
     assert_eq!(all_sequences(&store), expected(&requests));
     disk.set_capacity(None);
