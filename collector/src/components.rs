@@ -250,6 +250,7 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
         .with_records(spans.ingest.clone(), spans.store.clone())
         .with_metrics(metrics.ingest.clone(), metrics.fleet.clone(), metrics.history.clone())
         .with_counts(metrics.fleet.clone(), metrics.history.clone());
+    store_writer.remember_last_verdicts();
     let otlp = Receiver::new(logs.ingest.clone(), spans.ingest.clone(), metrics.ingest.clone());
     let query_settings = QuerySettings { query_memory_bytes, ..settings.api };
     let positions = [&logs, &spans]

@@ -53,7 +53,7 @@ fn ask(process: &OutriggerProcess, target: &str) -> Value {
     get(process.web, target, DEADLINE).unwrap().json().unwrap()
 }
 
-fn request(at: SocketAddr, line: &str, headers: &[(&str, &str)], body: &str) -> HttpResponse {
+pub(crate) fn request(at: SocketAddr, line: &str, headers: &[(&str, &str)], body: &str) -> HttpResponse {
     let (method, target) = line.split_once(' ').unwrap();
     let headers = [&[("content-type", "application/json")], headers].concat();
     HttpConnection::connect(at, DEADLINE).unwrap().request(method, target, &headers, body.as_bytes()).unwrap()
@@ -125,13 +125,13 @@ fn requests_of_all_protocols_share_one_store() {
 }
 
 #[test]
-fn a_request_of_which_a_part_is_stored_succeeds_and_the_rest_is_counted() {
+fn a_request_with_a_rejected_record_says_so_and_the_rest_is_stored() {
     let dir = tempfile::tempdir().unwrap();
     let process = start(dir.path(), "");
     let old = Timestamp::from_seconds(1_600_000_000);
     let line = format!("POST {PUSH}");
     let partly = request(process.web, &line, &[], &push(json!({}), &[old, now()]));
-    assert!(partly.status == 204 && partly.header("warning").unwrap().contains("older than the retention"));
+    assert!(partly.status == 400 && partly.text().contains("older than the retention"), "{}", partly.text());
     assert_eq!(request(process.web, &line, &[], &push(json!({}), &[old])).status, 400);
     let broken = request(process.web, &line, &[], r#"{"streams":[{"values":[["1","a"],"#);
     assert!(broken.status == 400 && broken.text().contains("cannot read the request as JSON"), "{}", broken.text());
@@ -139,8 +139,9 @@ fn a_request_of_which_a_part_is_stored_succeeds_and_the_rest_is_counted() {
     let documents = format!("{{\"index\":{{}}}}\n{{\"@timestamp\":\"{old}\"}}\n{{\"create\":{{}}}}\nnot JSON\n");
     let response = request(process.web, "PUT /elasticsearch/shop/_bulk", &[], &documents);
     assert_eq!(response.header("x-elastic-product"), Some("Elasticsearch"));
-    let items = json!([{ "index": { "status": 201 } }, { "create": { "status": 201 } }]);
-    assert_eq!(response.json().unwrap(), json!({ "took": 0, "errors": false, "items": items }));
+    let response = response.json().unwrap();
+    assert_eq!((&response["errors"], &response["items"][0]["index"]["status"]), (&json!(true), &json!(400)));
+    assert_eq!(response["items"][1], json!({ "create": { "status": 201 } }));
     let refused = request(process.otlp_http, "POST /_bulk", &[], "{\"a\":1}\n");
     assert_eq!(
         (refused.status, &refused.json().unwrap()["error"]["type"]),
@@ -149,7 +150,7 @@ fn a_request_of_which_a_part_is_stored_succeeds_and_the_rest_is_counted() {
     assert!(request(process.web, "POST /_bulk", &[], "").text().contains("must end in /elasticsearch"));
 
     let span = json!([7, { "traceId": TRACE, "id": "1", "name": "pay", "timestamp": now().0 / 1_000, "duration": 5 }]);
-    assert_eq!(request(process.web, "POST /api/v2/spans", &[], &span.to_string()).status, 202);
+    assert_eq!(request(process.web, "POST /api/v2/spans", &[], &span.to_string()).status, 400);
     assert_eq!(request(process.otlp_http, "POST /api/v2/spans", &[], "{}").status, 400);
 
     let mut process = process;

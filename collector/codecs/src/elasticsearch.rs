@@ -1,18 +1,20 @@
 //! Documents for Elasticsearch, translated into OTLP log records.
 //!
 //! A document that is not JSON is kept as a plain line. Some clients answer the refusal of one item by sending the whole batch
-//! again, for ever.
+//! again, for ever. A document is never split or truncated, because its item can say that it was rejected.
 //!
 //! Source: "Bulk index or delete documents" in Elasticsearch's API reference.
 
 use crate::CodecError;
 use crate::limits::{INDEX_BYTES_MAX, RECORDS_MAX};
+use crate::otlp::records::{RejectReason, Rejection};
 use crate::protobuf::text;
 use crate::service_name;
 use crate::translation::RequestBuilder;
 use crate::translation::document::Document;
 use model::{Zone, json};
 use std::borrow::Cow;
+use std::ops::Range;
 
 const NO_ACTION: &str = "the first line must be an action such as {\"create\":{}}, with its document on the next line; \
     to load a file of JSON lines, use `outrigger send`";
@@ -48,11 +50,41 @@ pub struct Item {
     pub is_record: bool,
 }
 
+/// The items of a bulk request, and where their records are in its translation.
+#[derive(Debug)]
+pub struct Bulk {
+    /// In the order in which they were sent.
+    pub items: Vec<Item>,
+    /// The indexes of the documents, in the order of the translation's records.
+    order: Vec<Range<usize>>,
+}
+
+impl Bulk {
+    /// The memory that it holds, and that [`Bulk::rejected_documents`] may allocate.
+    pub fn memory_bytes(&self) -> usize {
+        let rejected_bytes = self.items.len() * size_of::<(usize, RejectReason)>();
+        self.items.capacity() * size_of::<Item>() + self.order.capacity() * size_of::<Range<usize>>() + rejected_bytes
+    }
+
+    /// Maps the rejections of the translation, in ascending order, to indexes among the items that are records, also ascending.
+    pub fn rejected_documents(&self, rejections: &[Rejection]) -> Vec<(usize, RejectReason)> {
+        let mut rejected = Vec::with_capacity(rejections.len());
+        let mut rejections = rejections.iter().peekable();
+        for (ordinal, index) in self.order.iter().cloned().flatten().enumerate() {
+            if let Some(rejection) = rejections.next_if(|rejection| rejection.ordinal as usize == ordinal) {
+                rejected.push((index, rejection.reason));
+            }
+        }
+        rejected.sort_unstable();
+        rejected
+    }
+}
+
 /// Translates a bulk request, and returns its items. `index` is the one that its path names.
 ///
 /// # Errors
 /// When the body does not begin with an action, has too many items, or grows beyond the builder's limit.
-pub fn from_bulk(body: &[u8], index: &str, out: &mut RequestBuilder) -> Result<Vec<Item>, CodecError> {
+pub fn from_bulk(body: &[u8], index: &str, out: &mut RequestBuilder) -> Result<Bulk, CodecError> {
     let body = body_text(body, out)?;
     let mut lines = split_lines(&body).peekable();
     let mut items = Vec::new();
@@ -79,7 +111,10 @@ pub fn from_bulk(body: &[u8], index: &str, out: &mut RequestBuilder) -> Result<V
         }
         out.keep(3 * size_of::<Item>())?;
     }
-    if items.is_empty() { Err(CodecError::OtherProtocol(NO_ACTION)) } else { Ok(items) }
+    if items.is_empty() {
+        return Err(CodecError::OtherProtocol(NO_ACTION));
+    }
+    Ok(Bulk { items, order: out.order()? })
 }
 
 /// Translates one document.
@@ -138,6 +173,7 @@ fn parse_action(line: &str) -> Option<(Action, Option<&str>)> {
 fn write(document: &str, index: &str, out: &mut RequestBuilder) -> Result<(), CodecError> {
     let index = cut(index, INDEX_BYTES_MAX);
     let document = Document::read(document);
+    out.keep_whole();
     out.reserve_scratch(document.scratch_bytes())?;
     out.resource(|resource| {
         document.describe(service_name::from_index(index), resource);

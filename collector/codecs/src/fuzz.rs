@@ -95,7 +95,7 @@ pub fn loki(body: &[u8]) {
 /// A bulk request of Elasticsearch: each item that is a record is one.
 pub fn elasticsearch(body: &[u8]) {
     translated(Telemetry::Logs, |out| {
-        let items = elasticsearch::from_bulk(body, "logs", out)?;
+        let items = elasticsearch::from_bulk(body, "logs", out)?.items;
         assert_eq!(items.iter().filter(|item| item.is_record).count(), out.record_count());
         Ok(())
     });
@@ -115,10 +115,10 @@ pub fn syslog(stream: &[u8]) {
         for piece in stream.chunks(37) {
             framer.push(piece);
             while let Some(message) = framer.next_message() {
-                batch.push(message, PEER);
+                batch.push_frame(message, PEER);
             }
         }
-        batch.push(framer.rest(), PEER);
+        batch.push_frame(framer.rest(), PEER);
         batch.translate(&syslog::SenderZones::new(syslog::SenderZone::Detected(Zone::Utc)), out)
     });
 }

@@ -101,6 +101,11 @@ pub const KUBERNETES_CHARGE_BYTES: u64 = 16 * NODE_CHARGE_BYTES;
 pub const LINE_BYTES_MAX: usize = 512 * 1024;
 const _: () = assert!(2 * LINE_BYTES_MAX as u64 <= RECORD_BYTES_MAX);
 
+/// A long line is split at a separator if there is one within this distance of its limit.
+pub const SPLIT_SEARCH_BYTES: usize = 4 * 1024;
+/// Longest text, besides the body, of a translated record that was truncated because it did not fit.
+pub const TRUNCATED_TEXT_BYTES_MAX: usize = 32 * 1024;
+
 /// Most attributes that a translation gives a record. Further fields stay together in one attribute.
 pub const TRANSLATED_ATTRIBUTES_MAX: usize = 512;
 const _: () = assert!(TRANSLATED_ATTRIBUTES_MAX < ATTRIBUTES_MAX as usize);

@@ -27,7 +27,7 @@ pub use regex::Regex;
 
 use crate::limits::{LINE_AHEAD_MAX, LINE_BYTES_MAX, LINE_LOOK_AHEAD_BYTES, LINE_WRITERS_MAX};
 use crate::protobuf::text;
-use crate::translation::RequestBuilder;
+use crate::translation::{Piece, RequestBuilder, piece_length};
 use basics::Timestamp;
 use entry::{Entry, Wrapper};
 use log_parser::LineReader;
@@ -58,6 +58,8 @@ pub struct LogFile {
     modified: Option<Timestamp>,
     /// The start of a line whose end has not been read, and its offset in the file.
     unfinished: (Vec<u8>, u64),
+    /// An earlier piece of that line has become a record.
+    is_within_long_line: bool,
     /// The layouts have seen the lines before this offset.
     learned_offset: u64,
     /// The first has the lines without a wrapper, and a container's standard output.
@@ -126,6 +128,8 @@ struct Writer {
     layout: Layout,
     /// The pieces so far of a line that a container runtime has split, and the offset of the first.
     pieces: Option<(Entry, u64)>,
+    /// Earlier pieces of that line have become a record.
+    is_within_partial_line: bool,
     /// The record that further lines may continue.
     pending: Option<PendingRecord>,
     /// One of its lines had a time in its text.
@@ -154,7 +158,15 @@ impl FileSettings {
 impl Writer {
     fn new(name: &str, settings: &FileSettings) -> Writer {
         let layout = Layout::new(settings.zone, settings.time_format.clone());
-        Writer { name: name.to_owned(), layout, pieces: None, pending: None, has_times: false, is_busy: false }
+        Writer {
+            name: name.to_owned(),
+            layout,
+            pieces: None,
+            is_within_partial_line: false,
+            pending: None,
+            has_times: false,
+            is_busy: false,
+        }
     }
 }
 
@@ -165,6 +177,7 @@ impl LogFile {
             origin,
             modified,
             unfinished: (Vec::new(), offset),
+            is_within_long_line: false,
             learned_offset: 0,
             writers: vec![Writer::new("", &settings)],
             settings,
@@ -243,13 +256,14 @@ impl LogFile {
         }
         for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
             self.unfinished.0.extend_from_slice(piece);
-            while self.unfinished.0.len() > LINE_BYTES_MAX {
-                let end = (LINE_BYTES_MAX - 3..=LINE_BYTES_MAX)
-                    .rfind(|at| self.unfinished.0.get(*at).is_some_and(|byte| byte & 0xc0 != 0x80));
-                self.end_line(end.unwrap_or(LINE_BYTES_MAX), out);
+            let terminator_bytes = usize::from(piece.ends_with(b"\n"));
+            while self.unfinished.0.len() > LINE_BYTES_MAX + terminator_bytes {
+                let line_piece = Piece { has_earlier: self.is_within_long_line, has_later: true };
+                self.end_line(piece_length(&self.unfinished.0), line_piece, out);
             }
             if piece.ends_with(b"\n") {
-                self.end_line(self.unfinished.0.len(), out);
+                let line_piece = Piece { has_earlier: self.is_within_long_line, has_later: false };
+                self.end_line(self.unfinished.0.len(), line_piece, out);
                 self.counts.lines += 1;
             }
         }
@@ -358,12 +372,13 @@ impl LogFile {
     }
 
     /// Takes the first `length` bytes of the unfinished line for a line.
-    fn end_line(&mut self, length: usize, out: &mut RequestBuilder) {
+    fn end_line(&mut self, length: usize, piece: Piece, out: &mut RequestBuilder) {
+        self.is_within_long_line = piece.has_later;
         let mut buffer = std::mem::take(&mut self.unfinished.0);
         let offset = self.unfinished.1;
         let written = self.modified.unwrap_or(out.now());
         let (line, has_replaced) = self.settings.decode(buffer.get(..length).unwrap_or_default());
-        let mut entry = self.open(&line, written);
+        let mut entry = Entry { piece, ..self.open(&line, written) };
         buffer.drain(..length);
         self.unfinished = (buffer, offset + length as u64);
         self.counts.undecodable += u64::from(has_replaced);
@@ -380,10 +395,12 @@ impl LogFile {
             entry = Entry { text: earlier.text + &entry.text, time: earlier.time, ..entry };
             first_offset = offset;
         }
-        if matches!(entry.wrapper, Wrapper::Container { is_partial: true, .. }) && entry.text.len() < LINE_BYTES_MAX / 2
-        {
+        let is_partial = matches!(entry.wrapper, Wrapper::Container { is_partial: true, .. });
+        if is_partial && entry.text.len() < LINE_BYTES_MAX / 2 {
             writer.pieces = Some((entry, first_offset));
         } else {
+            entry.piece.has_earlier |= std::mem::replace(&mut writer.is_within_partial_line, is_partial);
+            entry.piece.has_later |= is_partial;
             self.add(entry, first_offset, out);
         }
     }

@@ -9,13 +9,13 @@ mod device;
 mod framing;
 mod zones;
 
-pub use framing::{Framer, Opening};
+pub use framing::{Frame, Framer, Opening};
 pub use zones::{SenderZone, SenderZones};
 
 use crate::CodecError;
 use crate::limits::TRANSLATED_ATTRIBUTES_MAX;
 use crate::protobuf::text;
-use crate::translation::{Attributes, COPIES_OF_LINE, HOST_NAME, RequestBuilder, SERVICE_NAME};
+use crate::translation::{Attributes, COPIES_OF_LINE, HOST_NAME, Piece, RequestBuilder, SERVICE_NAME};
 use basics::Timestamp;
 use core::net::IpAddr;
 use log_parser::header_time::HeaderTime;
@@ -41,13 +41,14 @@ const PARSED_MESSAGE_BYTES: usize = size_of::<Message<'_>>() + 128;
 #[derive(Debug, Default)]
 pub struct MessageBatch {
     text: String,
-    frames: Vec<Frame>,
+    frames: Vec<BatchedFrame>,
 }
 
 /// A message of a batch.
 #[derive(Debug, Clone, Copy)]
-struct Frame {
+struct BatchedFrame {
     peer: IpAddr,
+    piece: Piece,
     /// Where it ends in the batch's text.
     end: usize,
 }
@@ -73,14 +74,19 @@ pub(crate) struct Message<'t> {
 
 impl MessageBatch {
     /// Adds a message, unless it is blank. `peer` is the address of its sender, and names the host if the message does not.
-    pub fn push(&mut self, frame: &[u8], peer: IpAddr) {
-        let length = frame.iter().rposition(|byte| !matches!(byte, b'\n' | b'\r' | 0)).map_or(0, |last| last + 1);
+    pub fn push(&mut self, message: &[u8], peer: IpAddr) {
+        self.push_frame(Frame::whole(message), peer);
+    }
+
+    /// Like [`MessageBatch::push`], for what may be a piece of a message.
+    pub fn push_frame(&mut self, frame: Frame<'_>, peer: IpAddr) {
+        let length = frame.bytes.iter().rposition(|byte| !matches!(byte, b'\n' | b'\r' | 0)).map_or(0, |last| last + 1);
         if length == 0 {
             return;
         }
-        let (message, _terminator) = frame.split_at(length);
+        let (message, _terminator) = frame.bytes.split_at(length);
         text::push_lossy(message, &mut self.text);
-        self.frames.push(Frame { peer, end: self.text.len() });
+        self.frames.push(BatchedFrame { peer, piece: frame.piece, end: self.text.len() });
     }
 
     /// The number of messages.
@@ -90,12 +96,12 @@ impl MessageBatch {
 
     /// The memory that the batch holds.
     pub fn memory_bytes(&self) -> usize {
-        self.text.capacity() + self.frames.capacity() * size_of::<Frame>()
+        self.text.capacity() + self.frames.capacity() * size_of::<BatchedFrame>()
     }
 
     /// The most that the batch holds while this message is added. Both copies of a buffer exist while it doubles.
     pub fn memory_bytes_with(&self, frame: &[u8]) -> usize {
-        3 * (self.text.len() + text::lossy_length(frame) + (self.frames.len() + 2) * size_of::<Frame>())
+        3 * (self.text.len() + text::lossy_length(frame) + (self.frames.len() + 2) * size_of::<BatchedFrame>())
     }
 
     /// About the limit that [`MessageBatch::translate`] needs, in bytes.
@@ -116,8 +122,9 @@ impl MessageBatch {
             start = frame.end;
         }
         let times = zones.times(&messages, out.now());
-        for ((peer, message), time) in messages.iter().zip(times) {
+        for (((peer, message), time), frame) in messages.iter().zip(times).zip(&self.frames) {
             out.reserve_scratch(COPIES_OF_LINE * (message.text.len() + message.data.len()))?;
+            out.next_is(frame.piece);
             message.write(*peer, time, out);
         }
         out.check_size()
@@ -178,7 +185,13 @@ impl<'t> Message<'t> {
                 host => resource.text(HOST_NAME, host),
             }
         });
+        // The sender cannot be told of a rejection, and a device whose clock was never set has no other way to be heard.
+        let rejected_time = time.filter(|time| !out.accepts(*time));
+        let time = if rejected_time.is_some() { None } else { time };
         out.line(time, self.severity(), &unescaped(self.text), |attributes| {
+            if let Some(sent) = rejected_time {
+                attributes.text("syslog.timestamp", &sent.to_string());
+            }
             self.each_field(&mut |key, value| attributes.text(key, value));
             write_process(self.process, attributes);
         });

@@ -5,29 +5,38 @@
 //! Always true:
 //! - records with equal resources share one, and keep their order;
 //! - a translation rejects nothing. It keeps what it cannot read as text, or passes it on for validation to reject and count;
+//! - a line that is too long for one record is split, and a record that still does not fit is truncated. Both are marked by an
+//!   attribute. Only a protocol that can report the rejection of one record [keeps them whole](RequestBuilder::keep_whole);
 //! - a translation with a limit never holds more than [`RequestBuilder::memory_bytes`]. Its output is checked at each write, and
 //!   a decoder announces its copies before it makes them. At the limit it fails, and its caller may repeat it with a higher one.
 //!
 //! Start at [`RequestBuilder`].
 
 pub(crate) mod document;
+mod piece;
+mod truncate;
+
+pub use piece::Piece;
+pub(crate) use piece::piece_length;
 
 use crate::CodecError;
 use crate::limits::{
-    ATTRIBUTES_MAX, FLATTENED_KEY_BYTES_MAX, RECORD_BYTES_MAX, TRANSLATED_ATTRIBUTES_MAX, WORKING_BYTES,
+    ATTRIBUTES_MAX, FLATTENED_KEY_BYTES_MAX, LINE_BYTES_MAX, RECORD_BYTES_MAX, TRANSLATED_ATTRIBUTES_MAX, WORKING_BYTES,
 };
 use crate::otlp::schema::{
     any_value, export_request, key_value, log_record, resource, resource_records, scope_records,
 };
-use crate::protobuf::MessageWriter;
+use crate::protobuf::{Fields, MessageWriter};
 use basics::Timestamp;
 use log_parser::{LineReader, access};
 use model::{Level, Severity, Value, json};
 use std::collections::BTreeMap;
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 
 pub(crate) const SERVICE_NAME: &str = "service.name";
 pub(crate) const HOST_NAME: &str = "host.name";
+/// The attribute that says which piece of a split line a record holds.
+const SPLIT: &str = "outrigger.split";
 
 /// The copies that are made of a line while it is unescaped and read, for each of its bytes.
 pub(crate) const COPIES_OF_LINE: usize = 12;
@@ -37,9 +46,9 @@ pub(crate) const COPIES_OF_RESOURCE: usize = 48;
 /// The most that the messages around the records of one resource take.
 const ENVELOPE_BYTES: usize = 24;
 /// The memory of a resource in the index besides its bytes: its share of a node of the tree, and its list.
-const INDEXED_RESOURCE_BYTES: usize = 160;
+const INDEXED_RESOURCE_BYTES: usize = 192;
 /// The memory of a run in a list that doubles.
-const INDEXED_RUN_BYTES: usize = 3 * size_of::<Range<usize>>();
+const INDEXED_RUN_BYTES: usize = 3 * size_of::<Run>();
 /// What a full writer may still append until its record ends.
 const OVERRUN_BYTES: usize = 1024;
 /// The working memory that every translation has in addition. It covers the labels and lines of most small requests.
@@ -56,20 +65,39 @@ pub struct RequestBuilder {
     /// The working memory that the decoder keeps until it ends, and the most that it needed for one record.
     held_bytes: usize,
     scratch_bytes: usize,
+    /// The most that the copies of one record took while it was split or truncated.
+    copied_bytes: usize,
+    /// A record that does not fit is left for validation to reject.
+    keeps_whole: bool,
+    /// Which piece of its line the next log record holds.
+    piece: Piece,
+    /// The times that admission accepts.
+    accepted_times: RangeInclusive<Timestamp>,
     repeats: Repeats,
     /// The records, each with its field number and length.
     records: Vec<u8>,
     record_count: usize,
-    /// The ranges of `records` that belong to each resource.
-    resources: BTreeMap<Box<[u8]>, Vec<Range<usize>>>,
+    /// The records of each resource.
+    resources: BTreeMap<Box<[u8]>, Vec<Run>>,
     /// What the resources take in the request.
     resource_bytes: usize,
     /// The memory of that index, and of the decoder's result.
     index_bytes: usize,
     /// The current resource, and where its latest records begin.
     current: (Vec<u8>, usize),
+    /// The number of records before those.
+    ended_count: usize,
     spare: Vec<u8>,
     reader: LineReader,
+}
+
+/// Consecutive records of one resource.
+#[derive(Debug)]
+struct Run {
+    /// Where they are in the builder's records.
+    bytes: Range<usize>,
+    /// Their indexes, in the order in which records were appended.
+    indexes: Range<usize>,
 }
 
 /// What it would mean if the sender sent the same log records again.
@@ -107,8 +135,6 @@ pub(crate) struct Attributes<'w, 'o> {
     out: &'w mut MessageWriter<'o>,
     number: u32,
     count: usize,
-    /// Where the first of them begins.
-    start: usize,
 }
 
 impl RequestBuilder {
@@ -120,6 +146,10 @@ impl RequestBuilder {
             is_full: false,
             held_bytes: 0,
             scratch_bytes: 0,
+            copied_bytes: 0,
+            keeps_whole: false,
+            piece: Piece::WHOLE,
+            accepted_times: Timestamp::MIN..=Timestamp::MAX,
             repeats: Repeats::Unknown,
             records: Vec::new(),
             record_count: 0,
@@ -127,6 +157,7 @@ impl RequestBuilder {
             resource_bytes: 0,
             index_bytes: 0,
             current: (Vec::new(), 0),
+            ended_count: 0,
             spare: Vec::new(),
             reader: LineReader::default(),
         }
@@ -142,6 +173,12 @@ impl RequestBuilder {
     #[must_use]
     pub fn limited_to(self, bytes_max: usize) -> RequestBuilder {
         RequestBuilder { bytes_max, records: Vec::with_capacity(bytes_max + OVERRUN_BYTES), ..self }
+    }
+
+    /// Names the times that admission accepts, for a protocol that cannot tell its sender of a rejected record.
+    #[must_use]
+    pub fn accepting(self, accepted_times: RangeInclusive<Timestamp>) -> RequestBuilder {
+        RequestBuilder { accepted_times, ..self }
     }
 
     /// The most that a translation with this limit allocates, up to and including [`RequestBuilder::finish`].
@@ -170,15 +207,13 @@ impl RequestBuilder {
         self.current.0 = Vec::new();
         let mut request = Vec::with_capacity(request_bytes);
         let mut out = MessageWriter::new(&mut request);
-        let mut resources: Vec<_> = self.resources.iter().collect();
-        resources.sort_unstable_by_key(|(_, runs)| runs.first().map(|run| run.start));
-        for (resource, runs) in resources {
-            let bytes = runs.iter().map(Range::len).sum();
+        for (resource, runs) in self.ordered_resources() {
+            let bytes = runs.iter().map(|run| run.bytes.len()).sum();
             let outer = out.begin_about(export_request::RESOURCES, resource.len() + bytes + 4);
             out.bytes(resource_records::RESOURCE, resource);
             let scope = out.begin_about(resource_records::SCOPES, bytes);
             for run in runs {
-                out.raw(self.records.get(run.clone()).unwrap_or_default());
+                out.raw(self.records.get(run.bytes.clone()).unwrap_or_default());
             }
             out.end_short(scope);
             out.end_short(outer);
@@ -188,6 +223,33 @@ impl RequestBuilder {
 
     pub(crate) fn now(&self) -> Timestamp {
         self.now
+    }
+
+    /// Whether admission accepts a record with this time.
+    pub(crate) fn accepts(&self, time: Timestamp) -> bool {
+        self.accepted_times.contains(&time)
+    }
+
+    /// Neither splits nor truncates the following records, so that each is one record of the request.
+    pub(crate) fn keep_whole(&mut self) {
+        self.keeps_whole = true;
+    }
+
+    /// Says that the next log record holds a piece of a line that its decoder has split.
+    pub(crate) fn next_is(&mut self, piece: Piece) {
+        self.piece = piece;
+    }
+
+    /// The indexes of the appended records, in the order of the request, which groups them by resource. Call it after the last one.
+    pub(crate) fn order(&mut self) -> Result<Vec<Range<usize>>, CodecError> {
+        self.end_run();
+        let run_count: usize = self.resources.values().map(Vec::len).sum();
+        self.keep(run_count * size_of::<Range<usize>>())?;
+        let mut order = Vec::with_capacity(run_count);
+        for (_, runs) in self.ordered_resources() {
+            order.extend(runs.iter().map(|run| run.indexes.clone()));
+        }
+        Ok(order)
     }
 
     /// Announces working memory that the decoder keeps until it ends.
@@ -210,7 +272,8 @@ impl RequestBuilder {
 
     /// Fails at the limit. A decoder calls it after each record.
     pub(crate) fn check_size(&self) -> Result<(), CodecError> {
-        let working_bytes = (self.held_bytes + self.scratch_bytes).saturating_sub(SCRATCH_SPARE_BYTES);
+        let working_bytes =
+            (self.held_bytes + self.scratch_bytes + self.copied_bytes).saturating_sub(SCRATCH_SPARE_BYTES);
         let needed_bytes = self.bytes().max(working_bytes) + self.index_bytes + self.current.0.len();
         if self.is_full || needed_bytes > self.bytes_max {
             let limit_bytes = self.bytes_max as u64;
@@ -231,7 +294,7 @@ impl RequestBuilder {
     }
 
     /// Appends a record of about `bytes`.
-    pub(crate) fn record(&mut self, bytes: usize, write: impl FnOnce(&mut MessageWriter<'_>)) {
+    fn record(&mut self, bytes: usize, write: impl FnOnce(&mut MessageWriter<'_>)) {
         let mut out = MessageWriter::bounded(&mut self.records, self.bytes_max);
         let open = out.begin_about(scope_records::RECORDS, bytes);
         write(&mut out);
@@ -245,19 +308,58 @@ impl RequestBuilder {
         self.record(1, |out| out.raw(&[0]));
     }
 
-    /// Appends a log record.
+    /// Appends a span of about `bytes`, truncated if it does not fit. `write` returns the number of its attributes.
+    pub(crate) fn span(&mut self, bytes: usize, write: impl FnOnce(&mut MessageWriter<'_>) -> usize) {
+        let start = self.records.len();
+        let mut attribute_count = 0;
+        self.record(bytes, |out| attribute_count = write(out));
+        if !self.fits(start, attribute_count)
+            && let Some(written) = self.take_last(start)
+        {
+            self.record(0, |out| truncate::span(record_within(&written), out));
+        }
+    }
+
+    /// Appends a log record. If it does not fit, its line is split into several records, which repeat its attributes.
     pub(crate) fn log(&mut self, record: LogRecord<'_>, attributes: impl FnOnce(&mut Attributes<'_, '_>)) {
-        let time = record.time.filter(|time| time.0 > 0);
-        let is_whole_second = time.is_some_and(|time| time.0 % NANOS_PER_SECOND == 0);
+        let record = LogRecord { time: record.time.filter(|time| time.0 > 0), ..record };
+        let piece = std::mem::take(&mut self.piece);
+        let is_whole_second = record.time.is_some_and(|time| time.0 % NANOS_PER_SECOND == 0);
         let is_observed = match self.repeats {
-            _ if time.is_none() => true,
+            _ if record.time.is_none() => true,
             Repeats::AreNew => true,
             Repeats::Unknown => is_whole_second,
             Repeats::MayBeNew { .. } | Repeats::AreRetries => false,
         };
-        let now = self.now;
+        let observed = is_observed.then_some(self.now);
+        let start = self.records.len();
+        let mut attribute_count = 0;
+        self.log_record(record, observed, |out| {
+            let mut out = Attributes::new(out, log_record::ATTRIBUTES);
+            out.text(SPLIT, piece.name().unwrap_or(""));
+            attributes(&mut out);
+            attribute_count = out.count;
+        });
+        if !self.fits(start, attribute_count)
+            && let Some(written) = self.take_last(start)
+        {
+            // Each new piece gets a mark of its own.
+            let mark_count = usize::from(piece != Piece::WHOLE);
+            self.log_pieces(record, observed, piece, &truncate::log_attributes(record_within(&written), mark_count));
+        }
+        if let Some(time) = record.time {
+            self.note_time(time);
+        }
+    }
+
+    fn log_record(
+        &mut self,
+        record: LogRecord<'_>,
+        observed: Option<Timestamp>,
+        attributes: impl FnOnce(&mut MessageWriter<'_>),
+    ) {
         self.record(record.body.len() + 24, |out| {
-            if let Some(time) = time {
+            if let Some(time) = record.time {
                 out.fixed64(log_record::TIME_UNIX_NANO, time.0.cast_unsigned());
             }
             if record.severity != 0 {
@@ -269,15 +371,52 @@ impl RequestBuilder {
             let body = out.begin_about(log_record::BODY, record.body.len() + 2);
             out.bytes(any_value::STRING, record.body);
             out.end_short(body);
-            attributes(&mut Attributes::new(out, log_record::ATTRIBUTES));
+            attributes(out);
             // It comes last, so that `note_time` finds it again.
-            if is_observed {
-                out.fixed64(log_record::OBSERVED_TIME_UNIX_NANO, now.0.cast_unsigned());
+            if let Some(observed) = observed {
+                out.fixed64(log_record::OBSERVED_TIME_UNIX_NANO, observed.0.cast_unsigned());
             }
         });
-        if let Some(time) = time {
-            self.note_time(time);
+    }
+
+    /// Appends a marked record for each piece of a line. `given` says which piece of a still longer line that is.
+    fn log_pieces(&mut self, record: LogRecord<'_>, observed: Option<Timestamp>, given: Piece, attributes: &[u8]) {
+        let mut rest = record.body;
+        let mut has_earlier = given.has_earlier;
+        loop {
+            let (body, later) = rest.split_at(piece_length(rest));
+            let is_last = later.is_empty();
+            let piece = Piece { has_earlier, has_later: given.has_later || !is_last };
+            // `note_time` can take back only the observed time of the last record.
+            let observed = if is_last || record.time.is_none() { observed } else { None };
+            self.log_record(LogRecord { body, ..record }, observed, |out| {
+                out.raw(attributes);
+                Attributes::new(out, log_record::ATTRIBUTES).text(SPLIT, piece.name().unwrap_or(""));
+            });
+            if is_last || self.is_full {
+                return;
+            }
+            rest = later;
+            has_earlier = true;
         }
+    }
+
+    /// Whether the last record, which begins at `start`, stays as it is.
+    fn fits(&self, start: usize, attribute_count: usize) -> bool {
+        let bytes = (self.records.len() - start) as u64;
+        self.keeps_whole || (bytes <= RECORD_BYTES_MAX && attribute_count <= ATTRIBUTES_MAX as usize)
+    }
+
+    /// Removes the last record, which begins at `start`, and returns it. `None` when the translation is at its limit and will fail.
+    fn take_last(&mut self, start: usize) -> Option<Vec<u8>> {
+        let bytes = self.records.len() - start;
+        // The record, its attributes, and their truncated form in a buffer that doubles.
+        self.copied_bytes = self.copied_bytes.max(2 * bytes + 3 * bytes.min(LINE_BYTES_MAX));
+        self.check_size().ok()?;
+        self.record_count -= 1;
+        let written = self.records.get(start..)?.to_vec();
+        self.records.truncate(start);
+        Some(written)
     }
 
     /// Updates [`Repeats`] after a record with this time was written.
@@ -335,9 +474,18 @@ impl RequestBuilder {
         });
     }
 
+    /// The resources in the order of their first records.
+    fn ordered_resources(&self) -> Vec<(&[u8], &[Run])> {
+        let mut resources: Vec<_> = self.resources.iter().map(|(resource, runs)| (&**resource, &**runs)).collect();
+        resources.sort_unstable_by_key(|(_, runs)| runs.first().map(|run| run.bytes.start));
+        resources
+    }
+
     fn end_run(&mut self) {
-        let run = std::mem::replace(&mut self.current.1, self.records.len())..self.records.len();
-        if run.is_empty() {
+        let bytes = std::mem::replace(&mut self.current.1, self.records.len())..self.records.len();
+        let indexes = std::mem::replace(&mut self.ended_count, self.record_count)..self.record_count;
+        let run = Run { bytes, indexes };
+        if run.bytes.is_empty() {
             return;
         }
         self.index_bytes += INDEXED_RUN_BYTES;
@@ -352,11 +500,21 @@ impl RequestBuilder {
     }
 }
 
+/// The record in a field that [`RequestBuilder::record`] has written.
+fn record_within(field: &[u8]) -> &[u8] {
+    let field = Fields::new(field).next().ok().flatten();
+    field.and_then(|field| field.bytes().ok()).unwrap_or_default()
+}
+
 impl<'w, 'o> Attributes<'w, 'o> {
     /// Writes attributes as the field `number`.
     pub(crate) fn new(out: &'w mut MessageWriter<'o>, number: u32) -> Attributes<'w, 'o> {
-        let start = out.len();
-        Attributes { out, number, count: 0, start }
+        Attributes { out, number, count: 0 }
+    }
+
+    /// The number of attributes so far.
+    pub(crate) fn count(&self) -> usize {
+        self.count
     }
 
     /// Appends a string, unless it is empty.
@@ -409,11 +567,9 @@ impl<'w, 'o> Attributes<'w, 'o> {
         self.count + memchr::memchr_iter(b':', object.as_bytes()).count() <= TRANSLATED_ATTRIBUTES_MAX
     }
 
-    /// True when further attributes are useless: the request is full, or validation will reject the record for its attributes.
+    /// True when further attributes are useless: the request is full, or the record has too many and is truncated or rejected.
     fn is_closed(&self) -> bool {
-        let is_too_large =
-            self.count > ATTRIBUTES_MAX as usize || (self.out.len() - self.start) as u64 > RECORD_BYTES_MAX;
-        self.out.is_full() || (is_too_large && self.number != resource::ATTRIBUTES)
+        self.out.is_full() || (self.count > ATTRIBUTES_MAX as usize && self.number != resource::ATTRIBUTES)
     }
 
     fn pair(&mut self, key: &[u8], value_bytes: usize, write: impl FnOnce(&mut MessageWriter<'_>)) {

@@ -66,7 +66,7 @@ struct Endpoint<'a> {
 }
 
 impl<'a> Span<'a> {
-    /// True when it has so many parts that validation rejects it, whatever else it has.
+    /// True when it has so many parts that it is truncated, whatever else it has.
     fn is_oversized(&self) -> bool {
         (self.annotations.len() + self.tags.len()) as u64 * 8 > RECORD_BYTES_MAX
     }
@@ -104,8 +104,7 @@ impl<'a> Span<'a> {
         // Annotations that are reported after a span has ended come without its time.
         let first_annotation = self.annotations.iter().map(|(time, _)| *time).min().unwrap_or(0);
         let start = if self.timestamp == 0 { first_annotation } else { self.timestamp };
-        out.record(256, |out| {
-            let record_start = out.len();
+        out.span(256, |out| {
             out.bytes(span::TRACE_ID, &padded(&self.trace_id, 16));
             out.bytes(span::SPAN_ID, &padded(&self.id, 8));
             if self.parent_id.iter().any(|byte| *byte != 0) {
@@ -115,10 +114,13 @@ impl<'a> Span<'a> {
             out.varint(span::KIND, self.kind.unwrap_or(SpanKind::Internal) as u64);
             out.fixed64(span::START_TIME_UNIX_NANO, start.saturating_mul(1_000));
             out.fixed64(span::END_TIME_UNIX_NANO, start.saturating_add(self.duration).saturating_mul(1_000));
-            self.write_attributes(&mut Attributes::new(out, span::ATTRIBUTES));
+            let mut attributes = Attributes::new(out, span::ATTRIBUTES);
+            self.write_attributes(&mut attributes);
+            let attribute_count = attributes.count();
+            let events_start = out.len();
             for (time, name) in &self.annotations {
-                // Validation rejects the span for its size, whatever follows.
-                if out.is_full() || (out.len() - record_start) as u64 > RECORD_BYTES_MAX {
+                // The span is truncated before the events that follow.
+                if out.is_full() || (out.len() - events_start) as u64 > RECORD_BYTES_MAX {
                     break;
                 }
                 let event = out.begin_about(span::EVENTS, name.len() + 11);
@@ -127,6 +129,7 @@ impl<'a> Span<'a> {
                 out.end_short(event);
             }
             self.write_status(out);
+            attribute_count
         });
         out.check_size()
     }

@@ -105,6 +105,17 @@ async fn a_retry_and_a_replay_reach_the_verdict_that_the_sender_heard() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_retry_during_the_replay_is_told_of_the_dropped_points() {
+    let collector = Harness::open(with_series_max(10, Setup::default()));
+    let time_ms = now_ms();
+    assert_eq!(Form::Gauge.send(&collector, 0..50, time_ms).await, 40);
+    let collector = Harness::open_held(collector.stop());
+    assert_eq!(Form::Gauge.send(&collector, 0..50, time_ms).await, 40);
+    collector.begin_replay();
+    assert_eq!(stored_and_dropped(&collector).await, (10, 40));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn points_that_are_acknowledged_during_a_replay_are_kept_whatever_the_limit() {
     let collector = Harness::start();
     let time_ms = now_ms();

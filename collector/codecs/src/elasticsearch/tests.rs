@@ -53,7 +53,7 @@ fn each_action_has_an_item_and_an_odd_document_is_kept() {
         "last",
     ];
     let mut out = builder();
-    let items = from_bulk(lines.join("\r\n").as_bytes(), "", &mut out).unwrap();
+    let items = from_bulk(lines.join("\r\n").as_bytes(), "", &mut out).unwrap().items;
     let items: Vec<_> = items.iter().map(|item| (item.action.name(), item.is_record)).collect();
     assert_eq!(
         items,

@@ -192,12 +192,12 @@ fn syslog(stream: &[u8], reserve: Reserve<'_>) -> Result<(), CodecError> {
     for piece in stream.chunks(READ_BYTES) {
         framer.push(piece);
         while let Some(message) = framer.next_message() {
-            reserve(framer_bytes + batch.memory_bytes_with(message) as u64);
-            batch.push(message, PEER);
+            reserve(framer_bytes + batch.memory_bytes_with(message.bytes) as u64);
+            batch.push_frame(message, PEER);
         }
     }
     reserve(framer_bytes + batch.memory_bytes_with(framer.pending()) as u64);
-    batch.push(framer.rest(), PEER);
+    batch.push_frame(framer.rest(), PEER);
     drop(framer);
     // The senders of a listener have a limit of their own.
     let zones = SenderZones::new(SenderZone::Fixed(Zone::Utc));

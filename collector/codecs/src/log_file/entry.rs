@@ -3,7 +3,7 @@
 use super::{Origin, journal, slow_query, w3c};
 use crate::syslog::{self, Message};
 use crate::translation::document::Document;
-use crate::translation::{Attributes, HOST_NAME, LogRecord, RequestBuilder, SERVICE_NAME};
+use crate::translation::{Attributes, HOST_NAME, LogRecord, Piece, RequestBuilder, SERVICE_NAME};
 use basics::Timestamp;
 use model::{LineSyntax, Zone, json};
 
@@ -22,6 +22,8 @@ pub(super) struct Entry {
     pub(super) process: String,
     pub(super) host: String,
     pub(super) wrapper: Wrapper,
+    /// Which piece of a long line it is.
+    pub(super) piece: Piece,
 }
 
 #[derive(Debug, Default)]
@@ -107,6 +109,7 @@ impl Entry {
                 Wrapper::None | Wrapper::Syslog { .. } | Wrapper::Columns { .. } => {}
             }
         });
+        out.next_is(self.piece);
         if let Some(document) = document {
             return document.write(self.time, out);
         }
@@ -198,5 +201,6 @@ fn syslog(line: &str, zone: Zone, now: Timestamp) -> Option<Entry> {
         process: message.process.to_owned(),
         host: message.host.to_owned(),
         wrapper: Wrapper::Syslog { fields },
+        piece: Piece::WHOLE,
     })
 }

@@ -7,6 +7,7 @@ use super::entry::{Entry, Wrapper};
 use super::multiline::{Trace, begins_crash};
 use super::slow_query;
 use crate::limits::{LINE_BYTES_MAX, LINE_PAUSE_MAX, UNTIMED_LINES_MAX};
+use crate::translation::Piece;
 use basics::Timestamp;
 use log_parser::layout::Layout;
 use log_parser::limits::LINE_HEADER_BYTES_MAX;
@@ -85,7 +86,8 @@ impl PendingRecord {
         let text = line.entry.text.as_str();
         let uncertain_bytes: usize = self.uncertain.iter().map(|line| line.entry.text.len() + 1).sum();
         let is_too_long = self.entry.text.len() + uncertain_bytes + text.len() >= LINE_BYTES_MAX;
-        if is_too_long || !self.entry.has_writer_of(&line.entry) {
+        let is_split = self.entry.piece != Piece::WHOLE || line.entry.piece != Piece::WHOLE;
+        if is_too_long || is_split || !self.entry.has_writer_of(&line.entry) {
             return Some(line);
         }
         let is_continued = if let Some(start) = start {

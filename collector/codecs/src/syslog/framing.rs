@@ -4,6 +4,7 @@
 //! break that another message follows, or when the sender pauses.
 
 use crate::limits::LINE_BYTES_MAX;
+use crate::translation::{Piece, piece_length};
 
 /// The longest start of a message: `99999999 <191>`.
 const START_BYTES_MAX: usize = 14;
@@ -17,6 +18,31 @@ pub struct Framer {
     searched: usize,
     /// What is left of a counted message that is too long for one record.
     counted_rest: usize,
+    /// The last frame was of a message that ends with a terminator, and was not its end.
+    is_within_message: bool,
+}
+
+/// A message, or a piece of one that is too long or has taken too long.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Frame<'b> {
+    /// Its bytes, with their terminator.
+    pub bytes: &'b [u8],
+    /// Which piece of the message they are.
+    pub piece: Piece,
+}
+
+impl<'b> Frame<'b> {
+    /// A message that is not split.
+    pub fn whole(bytes: &'b [u8]) -> Frame<'b> {
+        Frame { bytes, piece: Piece::WHOLE }
+    }
+}
+
+/// How a frame ends.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Ending {
+    Complete,
+    Unfinished,
 }
 
 /// What the first bytes of a sender say about its protocol.
@@ -68,7 +94,7 @@ impl Framer {
 
     /// The memory that [`Framer::reserve_longest`] allocates.
     pub const fn longest_bytes(read_bytes: usize) -> usize {
-        LINE_BYTES_MAX + START_BYTES_MAX + read_bytes
+        LINE_BYTES_MAX + 1 + START_BYTES_MAX + read_bytes
     }
 
     /// What the stream begins with. Call it before the first message is taken.
@@ -76,50 +102,49 @@ impl Framer {
         parse_opening(self.pending())
     }
 
-    /// The next message that is known to be complete.
-    pub fn next_message(&mut self) -> Option<&[u8]> {
-        let (skipped, length) = match self.next_start() {
+    /// The next message that is known to be complete, or the next piece of a long one.
+    pub fn next_message(&mut self) -> Option<Frame<'_>> {
+        let (length, ending) = match self.next_start() {
             Start::Counted { prefix_bytes, bytes } => {
-                let length = bytes.min(LINE_BYTES_MAX);
-                (self.pending().len() >= prefix_bytes + length).then(|| self.counted_rest = bytes - length)?;
-                (prefix_bytes, length)
+                // The byte after a piece shows whether the piece would end within a character.
+                let known = self.pending().get(prefix_bytes..prefix_bytes + bytes.min(LINE_BYTES_MAX + 1))?;
+                return self.take_counted(prefix_bytes, piece_length(known), bytes);
             }
-            Start::Priority => (0, self.terminated_length(true)?),
-            Start::Other => (0, self.terminated_length(false)?),
+            Start::Priority => self.terminated_length(true)?,
+            Start::Other => self.terminated_length(false)?,
             Start::Unknown => return None,
         };
-        self.take(skipped, length)
+        self.take(length, ending)
     }
 
     /// The last message, if the sender has paused after a line break.
-    pub fn after_pause(&mut self) -> Option<&[u8]> {
+    pub fn after_pause(&mut self) -> Option<Frame<'_>> {
         let pending = self.pending();
         let is_counted = matches!(self.next_start(), Start::Counted { .. });
         (pending.ends_with(b"\n") && !is_counted).then_some(())?;
-        self.take(0, pending.len())
+        self.take(pending.len(), Ending::Complete)
     }
 
-    /// Ends a message that takes too long, and returns what there is of it. Its rest becomes the next message.
-    pub fn cut(&mut self) -> &[u8] {
-        match self.next_start() {
+    /// Ends a message that takes too long, and returns what there is of it. Its rest becomes the next frame.
+    pub fn cut(&mut self) -> Frame<'_> {
+        let length = self.pending().len();
+        let frame = match self.next_start() {
             // These few bytes may be the length of a message.
-            Start::Unknown => return &[],
-            Start::Counted { prefix_bytes, bytes } => {
-                self.counted_rest = bytes.saturating_sub(self.pending().len() - prefix_bytes);
-                return self.take(prefix_bytes, self.pending().len() - prefix_bytes).unwrap_or_default();
-            }
-            Start::Priority | Start::Other => {}
-        }
-        self.rest()
+            Start::Unknown => None,
+            Start::Counted { prefix_bytes, bytes } => self.take_counted(prefix_bytes, length - prefix_bytes, bytes),
+            Start::Priority | Start::Other => self.take(length, Ending::Unfinished),
+        };
+        frame.unwrap_or_default()
     }
 
     /// All that is left when the stream has ended.
-    pub fn rest(&mut self) -> &[u8] {
-        let skipped = match self.next_start() {
-            Start::Counted { prefix_bytes, .. } => prefix_bytes,
-            Start::Priority | Start::Other | Start::Unknown => 0,
-        };
-        self.take(skipped, self.pending().len() - skipped).unwrap_or_default()
+    pub fn rest(&mut self) -> Frame<'_> {
+        match self.next_start() {
+            Start::Counted { .. } => self.cut(),
+            Start::Priority | Start::Other | Start::Unknown => {
+                self.take(self.pending().len(), Ending::Complete).unwrap_or_default()
+            }
+        }
     }
 
     fn next_start(&self) -> Start {
@@ -129,24 +154,42 @@ impl Framer {
         }
     }
 
-    fn take(&mut self, skipped: usize, length: usize) -> Option<&[u8]> {
-        let message = self.buffer.get(self.start + skipped..)?.get(..length)?;
-        self.start = self.start + skipped + length;
+    /// Takes `length` bytes of a counted message that has `bytes` left.
+    fn take_counted(&mut self, prefix_bytes: usize, length: usize, bytes: usize) -> Option<Frame<'_>> {
+        let frame_start = self.start + prefix_bytes;
+        let piece = Piece { has_earlier: self.counted_rest > 0, has_later: length < bytes };
+        self.counted_rest = bytes.saturating_sub(length);
+        self.advance(prefix_bytes + length, false);
+        Some(Frame { bytes: self.buffer.get(frame_start..self.start)?, piece })
+    }
+
+    /// Takes `length` bytes of a message that ends with a terminator.
+    fn take(&mut self, length: usize, ending: Ending) -> Option<Frame<'_>> {
+        let frame_start = self.start;
+        // A sender that was only thought to be within a message begins the next one with a priority.
+        let has_earlier = self.is_within_message && !matches!(self.next_start(), Start::Priority);
+        let piece = Piece { has_earlier, has_later: ending == Ending::Unfinished };
+        self.advance(length, piece.has_later);
+        Some(Frame { bytes: self.buffer.get(frame_start..self.start)?, piece })
+    }
+
+    fn advance(&mut self, bytes: usize, is_within_message: bool) {
+        self.start += bytes;
         self.searched = 0;
-        Some(message)
+        self.is_within_message = is_within_message;
     }
 
     /// The length of the first message with its terminator, or of as much as a record may hold.
-    fn terminated_length(&mut self, may_have_lines: bool) -> Option<usize> {
+    fn terminated_length(&mut self, may_have_lines: bool) -> Option<(usize, Ending)> {
         let pending = self.buffer.get(self.start..)?;
-        let window = pending.get(..LINE_BYTES_MAX).unwrap_or(pending);
+        let window = pending.get(..=LINE_BYTES_MAX).unwrap_or(pending);
         while let Some(found) = memchr::memchr2(b'\n', 0, window.get(self.searched..)?) {
             let end = self.searched + found + 1;
             if !may_have_lines || window.get(end - 1) == Some(&0) {
-                return Some(end);
+                return Some((end, Ending::Complete));
             }
             match parse_start(pending.get(end..)?) {
-                Start::Counted { .. } | Start::Priority => return Some(end),
+                Start::Counted { .. } | Start::Priority => return Some((end, Ending::Complete)),
                 Start::Other => self.searched = end,
                 Start::Unknown => {
                     self.searched = end - 1;
@@ -155,7 +198,7 @@ impl Framer {
             }
         }
         self.searched = window.len();
-        (window.len() == LINE_BYTES_MAX).then_some(LINE_BYTES_MAX)
+        (window.len() > LINE_BYTES_MAX).then(|| (piece_length(window), Ending::Unfinished))
     }
 }
 

@@ -70,12 +70,12 @@ fn the_stream_goes_on_after_a_message_is_cut() {
             let mut framer = Framer::default();
             framer.push(before);
             assert_eq!(framer.next_message(), None);
-            let mut first = framer.cut().to_vec();
+            let mut first = framer.cut().bytes.to_vec();
             framer.push(after);
-            first.extend(framer.next_message().unwrap());
+            first.extend(framer.next_message().unwrap().bytes);
             assert!(first.starts_with(b"<11>a") && (12..=13).contains(&first.len()), "{}", first.escape_ascii());
-            let last = framer.next_message().map(<[u8]>::to_vec);
-            assert_eq!(last.unwrap_or_else(|| framer.rest().to_vec()), b"<13>de");
+            let last = framer.next_message().map(|frame| frame.bytes.to_vec());
+            assert_eq!(last.unwrap_or_else(|| framer.rest().bytes.to_vec()), b"<13>de");
         }
     }
 }
@@ -140,10 +140,10 @@ fn framed(stream: &[u8], step: usize) -> Vec<String> {
     for piece in stream.chunks(step) {
         framer.push(piece);
         while let Some(message) = framer.next_message() {
-            messages.push(String::from_utf8_lossy(message).into_owned());
+            messages.push(String::from_utf8_lossy(message.bytes).into_owned());
         }
     }
-    messages.extend(Some(String::from_utf8_lossy(framer.rest()).into_owned()).filter(|rest| !rest.is_empty()));
+    messages.extend(Some(String::from_utf8_lossy(framer.rest().bytes).into_owned()).filter(|rest| !rest.is_empty()));
     messages
 }
 
@@ -162,7 +162,7 @@ fn a_pause_ends_a_line_but_not_half_a_message() {
         let mut framer = Framer::default();
         framer.push(stream.as_bytes());
         assert_eq!(framer.next_message(), None);
-        assert_eq!(framer.after_pause(), want.map(str::as_bytes));
+        assert_eq!(framer.after_pause(), want.map(|text| Frame::whole(text.as_bytes())));
     }
 }
 

@@ -8,8 +8,9 @@ use crate::entry::{IngestEntry, SeriesNote, entry_kind};
 use crate::error::IngestError;
 use crate::ledger::{Ledger, Protocol, RequestSums, RuleCounts};
 use crate::limits::{
-    ATTRIBUTES_MAX, DEPTH_MAX, EVENTS_SHARE_OF_BUDGET, HOLD_BACK_SHARE_OF_BUDGET, QUEUE_BYTES, QUEUE_SHARE_OF_BUDGET,
-    RECORD_BYTES_MAX, RECORDS_MAX, SMALL_SHARE_OF_BUDGET, SPARED_SHARE_OF_BUDGET, WAITING_SHARE_OF_BUDGET,
+    ATTRIBUTES_MAX, DEPTH_MAX, EVENTS_SHARE_OF_BUDGET, HOLD_BACK_SHARE_OF_BUDGET, KEPT_SHARE_OF_BUDGET, QUEUE_BYTES,
+    QUEUE_SHARE_OF_BUDGET, RECORD_BYTES_MAX, RECORDS_MAX, SMALL_SHARE_OF_BUDGET, SPARED_SHARE_OF_BUDGET,
+    WAITING_SHARE_OF_BUDGET,
 };
 use crate::log_consumer::LogConsumer;
 use crate::outbox::BLANK_REQUEST;
@@ -37,6 +38,7 @@ use message::{json_remarks, message_for_sender};
 use metric_store::MetricStore;
 use model::{DecodedRecords, Telemetry};
 use record_store::{RecordStore, RetentionRules};
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 use wal::NewEntry;
@@ -208,7 +210,12 @@ impl Ingest {
         let bytes = request.plain.len() as u64;
         let received_at = self.log.clock.now();
         let key = RequestKey::new(tenant, self.signal, &request.plain);
-        let status = self.log.retries.look_up(key, received_at, Waiter { done, bytes });
+        let reports_each_record = submission.protocol.reports_each_record();
+        // Which records were rejected is not remembered, so such a retry is recognised only after its validation.
+        let status = match reports_each_record {
+            true => RetryStatus::First { done, may_be_duplicate: false },
+            false => self.log.retries.look_up(key, received_at, Waiter { done, bytes }),
+        };
         let Some((done, _)) = self.first(tenant, bytes, status) else { return };
         let mut prepared = match self.prepare(request, submission.protocol, received_at) {
             Ok(prepared) => prepared,
@@ -237,6 +244,18 @@ impl Ingest {
             }
             // The previous run took it, and only its masked form is known.
             known => known,
+        };
+        let status = match status {
+            // The limits have changed, and accept records that the original lost. Storing the others twice is the lesser harm.
+            RetryStatus::Answered { done, receipt, .. }
+                if reports_each_record && receipt.rejected > prepared.receipt.rejected =>
+            {
+                return self.append(prepared, None, done);
+            }
+            RetryStatus::Answered { done, position, .. } if reports_each_record => {
+                RetryStatus::Answered { done, receipt: prepared.receipt.clone(), position }
+            }
+            other => other,
         };
         match self.first(tenant, bytes, status) {
             Some((done, may_be_duplicate)) => {
@@ -334,6 +353,12 @@ impl Ingest {
         &self.retention
     }
 
+    /// The times that a tenant's records may have if they are received at `received_at`.
+    pub fn accepted_times(&self, tenant: TenantId, received_at: Timestamp) -> RangeInclusive<Timestamp> {
+        let RecordLimits { oldest, newest, .. } = self.limits(tenant, received_at);
+        oldest..=newest
+    }
+
     /// The names and ids of the tenants.
     pub fn tenants(&self) -> &Arc<TenantDirectory> {
         &self.tenants
@@ -389,6 +414,9 @@ impl Ingest {
                 (Bytes::from(message), validation, json_remarks(notes.replaced_texts, warnings))
             }
         };
+        // The steps below change the ordinals, and reject no further record.
+        let rejections =
+            if protocol.reports_each_record() { Arc::from(validation.rejected.as_slice()) } else { Arc::default() };
         let is_separated = validation.has_joined_lines;
         if is_separated {
             // Lines are read again, and the result is validated while the first verdict still exists.
@@ -467,7 +495,7 @@ impl Ingest {
             left_out,
             series: None,
         };
-        let receipt = entry.receipt();
+        let receipt = Receipt { rejections, ..entry.receipt() };
         let sums = RequestSums { by_rule, ..entry.sums() };
         let mut pending = PendingRequest {
             signal: self.signal,
@@ -650,8 +678,10 @@ impl Ingest {
 
     pub(crate) fn grow(&self, reservation: &mut Reservation, to_bytes: u64) -> Result<(), IngestError> {
         let limit_bytes = self.budget.limit_bytes();
+        let obtainable_bytes = limit_bytes - limit_bytes / KEPT_SHARE_OF_BUDGET;
+        let too_large = IngestError::TooLargeForBudget { needed_bytes: to_bytes, limit_bytes: obtainable_bytes };
         if to_bytes > limit_bytes {
-            return Err(IngestError::TooLargeForBudget { needed_bytes: to_bytes, limit_bytes });
+            return Err(too_large);
         }
         if self.is_replaying() && self.log.queue.reserved_bytes() >= limit_bytes / WAITING_SHARE_OF_BUDGET {
             return Err(IngestError::Memory { limit_bytes });
@@ -662,6 +692,8 @@ impl Ingest {
             is_small || to_bytes.saturating_sub(reservation.bytes()) + spared <= self.budget.free_bytes();
         if leaves_capacity && reservation.try_grow_to(to_bytes) {
             Ok(())
+        } else if to_bytes > obtainable_bytes {
+            Err(too_large)
         } else {
             Err(IngestError::Memory { limit_bytes })
         }

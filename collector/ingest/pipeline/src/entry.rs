@@ -126,13 +126,13 @@ impl IngestEntry {
         self.received.saturating_sub(u32::try_from(self.rejections.len()).unwrap_or(u32::MAX))
     }
 
-    /// The response that the sender got.
+    /// The response that the sender got, without the list of rejections: the entry may hold a rewritten request.
     pub(crate) fn receipt(&self) -> Receipt {
         let left_out = self.left_out.iter().flat_map(|left_out| left_out.rejected.values());
         let rejected = left_out.fold(self.received - self.records(), |sum, count| sum.saturating_add(*count));
         let dropped = self.left_out.as_ref().map_or(0, |left_out| left_out.dropped);
         let received = self.records().saturating_add(rejected).saturating_add(dropped);
-        Receipt { received, rejected, message: self.message.clone(), written: self.written }
+        Receipt { received, rejected, message: self.message.clone(), written: self.written, ..Receipt::default() }
     }
 
     /// What the ledger counts of the records that are not stored.

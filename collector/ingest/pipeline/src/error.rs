@@ -14,7 +14,7 @@ pub enum IngestError {
     Wire(#[from] CodecError),
     /// The request can never fit the memory budget.
     #[error(
-        "the request needs {needed_bytes} bytes of memory, which exceeds the per-request limit of {limit_bytes}; send smaller batches"
+        "the request needs {needed_bytes} bytes of memory, which exceeds the per-request limit of {limit_bytes}; send smaller batches, or raise memory.budget"
     )]
     TooLargeForBudget {
         /// Raw bytes, decompressed bytes and decoded records together.

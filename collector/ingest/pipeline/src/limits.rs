@@ -7,6 +7,9 @@ use std::time::Duration;
 pub const REQUEST_BYTES_MAX: u64 = 64 * MIB;
 /// A request may take at most this share of the memory budget, so that one sender cannot monopolise the process.
 pub const REQUEST_SHARE_OF_BUDGET: u64 = 4;
+/// A request that needs all but this part of the memory budget, and does not get it, is refused as too large. The stores and caches
+/// of an idle process hold nearly as much, so its sender would retry for ever.
+pub const KEPT_SHARE_OF_BUDGET: u64 = 4;
 /// Of this last share of the memory budget a request may take only as much as it leaves free, so large requests leave
 /// space for small ones.
 pub const SPARED_SHARE_OF_BUDGET: u64 = 8;
@@ -102,6 +105,8 @@ pub const RETRIES_MAX: usize = 131_072;
 /// Most bytes of messages that are kept for retries. Beyond it requests whose response had a message are not remembered,
 /// and a retry of them is stored a second time.
 pub const RETRY_MESSAGE_BYTES_MAX: usize = 4 * 1024 * 1024;
+/// A start reads at most this much of the log's end, or else its last segment, for requests that lost points at a limit of series.
+pub const LAST_VERDICTS_BYTES: u64 = 24 * MIB;
 /// Most retries that wait for the response to a request that is still being written; further ones are refused with a
 /// retry hint.
 pub const RETRY_WAITERS_MAX: usize = 64;

@@ -4,7 +4,9 @@ use crate::ledger::Protocol;
 use basics::{Reservation, TenantId};
 use bytes::Bytes;
 use codecs::inflate::Coding;
+use codecs::otlp::records::Rejection;
 use codecs::remote_write::WrittenCounts;
+use std::sync::Arc;
 
 /// The encoding of a body.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -59,6 +61,13 @@ impl Submission {
     }
 }
 
+impl Protocol {
+    /// True when its response has an outcome for each record. The others have a count and a message.
+    pub fn reports_each_record(self) -> bool {
+        self == Protocol::Elasticsearch
+    }
+}
+
 /// The response for the sender.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Receipt {
@@ -66,6 +75,9 @@ pub struct Receipt {
     pub received: u32,
     /// Records that are rejected; the sender must not send them again.
     pub rejected: u32,
+    /// Which records are rejected and why, by their ascending ordinals in the request as it was submitted. Empty unless the
+    /// protocol [reports each record](Protocol::reports_each_record).
+    pub rejections: Arc<[Rejection]>,
     /// Why records were rejected, or what else the sender should know; empty when there is nothing to say.
     pub message: String,
     /// What was accepted of a remote write request besides floats.

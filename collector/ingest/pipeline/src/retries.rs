@@ -30,6 +30,7 @@ use model::Telemetry;
 use parking_lot::{Mutex, MutexGuard};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
+use std::sync::Arc;
 use xxhash_rust::xxh3::{Xxh3, xxh3_128_with_seed};
 
 /// Requests forgotten per call: few enough to keep the call short, and more than arrive between calls.
@@ -285,7 +286,9 @@ impl RecentRequests {
 
     /// Of two identical requests within the retry window the first is kept, otherwise the later one. A request whose
     /// message does not fit is not remembered.
-    fn remember(&mut self, key: RequestKey, new: KnownRequest) {
+    fn remember(&mut self, key: RequestKey, mut new: KnownRequest) {
+        // The list can be long. A retry that needs it is validated again.
+        new.receipt.rejections = Arc::default();
         let message_bytes = new.receipt.message.len();
         if message_bytes > 0 && self.message_bytes + message_bytes > RETRY_MESSAGE_BYTES_MAX {
             return;

@@ -2,6 +2,7 @@
 //! requests.
 
 mod counter;
+mod last_verdicts;
 mod records;
 mod spill;
 mod unpack;

@@ -4,15 +4,16 @@
 //! which the official clients raise an error.
 
 mod handshake;
+mod ingest_pipeline;
 
 use crate::headers::coding_from_headers;
 use crate::limits::BULK_REASONS_MAX;
 use crate::reply::{ReplyBody, with_message};
 use crate::state::ReceiverState;
-use crate::translated::{AdmittedRequest, TranslationResult, is_all_rejected, refused, reply, with_rejections};
+use crate::translated::{AdmittedRequest, TranslationResult, refused, reply, with_rejections};
 use basics::Reservation;
 use bytes::Bytes;
-use codecs::elasticsearch::{self, Item};
+use codecs::elasticsearch::{self, Bulk};
 use http::header::ACCEPT;
 use http::{HeaderValue, Method, Request, Response, StatusCode};
 use http_body::Body;
@@ -25,12 +26,18 @@ use std::fmt::Display;
 const PREFIX: &str = "/elasticsearch";
 const NO_DOCUMENT: &str = "only the actions index and create are supported, each with a document on the next line";
 
-/// An item of a bulk response that has failed without a reason, which is longer than a successful one.
-const ITEM_BYTES: usize = r#"{"create":{"status":400,"error":{}}},"#.len();
+/// The outcome of a stored document.
+const STORED: &str = r#"{"status":201}"#;
+/// The outcome of a failed item after the first [`BULK_REASONS_MAX`].
+const FAILED: &str = r#"{"status":400,"error":{"type":"illegal_argument_exception"}}"#;
+/// The longest item of a bulk response that has no reason.
+const ITEM_BYTES: usize = r#"{"create":},"#.len() + FAILED.len();
+/// The most that a reason adds to an item.
+const REASON_BYTES: usize = 128;
 
-impl TranslationResult for Vec<Item> {
+impl TranslationResult for Bulk {
     fn response_bytes(&self) -> u64 {
-        (self.capacity() * size_of::<Item>() + self.len() * ITEM_BYTES) as u64
+        (self.memory_bytes() + self.items.len() * ITEM_BYTES) as u64
     }
 }
 
@@ -73,6 +80,7 @@ where
     let coding = coding_from_headers(request.headers());
     let target = if is_write { target_from_path(path) } else { None };
     let answered = match target {
+        None if is_write && ingest_pipeline::is_path(path) => ingest_pipeline::receive(shared, request).await,
         None => return handshake::respond(request.method(), path),
         Some(Target::Bulk { index }) => {
             let outcome = shared
@@ -127,31 +135,42 @@ fn target_from_path(path: &str) -> Option<Target<'_>> {
     }
 }
 
-/// An item fails only if no document of its request is stored, or it has none.
-fn bulk_reply(items: &[Item], receipt: &Receipt, memory: Reservation) -> Response<ReplyBody> {
-    let is_rejected = is_all_rejected(receipt);
-    let of_record =
-        if is_rejected { failed_item(&receipt.message).to_string() } else { r#"{"status":201}"#.to_owned() };
-    let of_other = failed_item(NO_DOCUMENT).to_string();
-    let has_errors = is_rejected || items.iter().any(|item| !item.is_record);
-    let mut body = format!(r#"{{"took":0,"errors":{has_errors},"items":["#);
+/// An item fails if its record is rejected, or if it has none. Its status is 400, which no shipper retries; Logstash would retry
+/// a 413 for ever.
+fn bulk_reply(bulk: &Bulk, receipt: &Receipt, mut memory: Reservation) -> Response<ReplyBody> {
+    let rejected = bulk.rejected_documents(&receipt.rejections);
+    let failure_count = rejected.len() + bulk.items.iter().filter(|item| !item.is_record).count();
+    let mut body = format!(r#"{{"took":0,"errors":{},"items":["#, failure_count > 0);
     // The reasons of the first failures have a fixed limit, and are not charged.
-    let reason_bytes =
-        if has_errors { BULK_REASONS_MAX.min(items.len()) * of_record.len().max(of_other.len()) } else { 0 };
-    body.reserve_exact(items.len() * ITEM_BYTES + reason_bytes + 1);
-    let mut failures = 0;
-    for item in items {
-        let is_failure = is_rejected || !item.is_record;
-        failures += usize::from(is_failure);
-        let outcome = match item.is_record {
-            _ if is_failure && failures > BULK_REASONS_MAX => r#"{"status":400,"error":{}}"#,
-            true => &of_record,
-            false => &of_other,
+    let reason_bytes = failure_count.min(BULK_REASONS_MAX) * REASON_BYTES;
+    let saved_bytes = (bulk.items.len() - failure_count) * (FAILED.len() - STORED.len());
+    body.reserve_exact(bulk.items.len() * ITEM_BYTES - saved_bytes + reason_bytes + 1);
+    let mut rejected = rejected.into_iter().peekable();
+    let mut document_index = 0;
+    let mut reason_count = 0;
+    for item in &bulk.items {
+        let reason = if item.is_record {
+            let rejection = rejected.next_if(|(index, _)| *index == document_index);
+            document_index += 1;
+            rejection.map(|(_, reason)| reason.message())
+        } else {
+            Some(NO_DOCUMENT)
         };
-        body.extend(["{\"", item.action.name(), "\":", outcome, "},"]);
+        body.extend(["{\"", item.action.name(), "\":"]);
+        match reason {
+            None => body.push_str(STORED),
+            Some(_) if reason_count == BULK_REASONS_MAX => body.push_str(FAILED),
+            Some(reason) => {
+                reason_count += 1;
+                body.push_str(&failed_item(reason).to_string());
+            }
+        }
+        body.push_str("},");
     }
     body.pop();
-    json_reply(StatusCode::OK, paid((body + "]}").into(), memory))
+    body.push_str("]}");
+    memory.shrink_to(body.capacity() as u64);
+    json_reply(StatusCode::OK, paid(body.into(), memory))
 }
 
 /// Builds the result of a bulk action that was refused.
@@ -160,7 +179,7 @@ fn failed_item(reason: &str) -> serde_json::Value {
 }
 
 fn document_reply(index: &str, receipt: &Receipt) -> Response<ReplyBody> {
-    if is_all_rejected(receipt) {
+    if receipt.rejected > 0 {
         return failure(StatusCode::BAD_REQUEST, &receipt.message);
     }
     json_reply(

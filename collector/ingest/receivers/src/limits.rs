@@ -55,8 +55,10 @@ pub(crate) const TRANSLATION_SHARE_OF_BUDGET: u64 = 4;
 /// The bodies that are still arriving at one port take at most this part of the memory budget. Further ones wait briefly, and are
 /// then refused with a retry hint.
 pub(crate) const ARRIVING_SHARE_OF_BUDGET: u64 = 2;
-/// Most items of a bulk response that give a reason for their failure; further ones only have their status.
+/// Most items of a bulk response that give a reason for their failure; further ones only have their status and type.
 pub(crate) const BULK_REASONS_MAX: usize = 100;
+/// Longest definition of an ingest pipeline, which is parsed on the event loop. A longer one is refused.
+pub(crate) const INGEST_PIPELINE_BYTES_MAX: u64 = 128 * 1024;
 /// Syslog messages are admitted together once their translation takes this much memory, or the first of them has this age.
 pub(crate) const SYSLOG_BATCH_BYTES: usize = 640 * 1024;
 /// A syslog listener has two shares of the memory budget, each of this part: one for its batches, and one for long messages that
@@ -65,6 +67,7 @@ pub(crate) const SYSLOG_SHARE_OF_BUDGET: u64 = 16;
 /// An unfinished message up to this length needs no share, so that long ones cannot hold up ordinary senders.
 pub(crate) const SYSLOG_SHORT_MESSAGE_BYTES: usize = 8 * 1024;
 /// A message that is still unfinished after this time is stored as far as it has arrived. Its rest becomes another record.
+/// Time in which the listener does not read the connection does not count.
 pub(crate) const SYSLOG_MESSAGE_TIMEOUT: Duration = Duration::from_secs(10);
 /// See [`SYSLOG_BATCH_BYTES`]. A sender that pauses for this long has also ended its message.
 pub(crate) const SYSLOG_LINGER: Duration = Duration::from_millis(100);

@@ -36,6 +36,6 @@ impl Receiver {
             self.shared.sender(Telemetry::Metrics, Some(caller.clone())).await.map_err(SubmitError)?;
         let request =
             TranslatedRequest { signal: Telemetry::Metrics, protocol: Protocol::Scrape, message, reservation };
-        self.shared.admit_within(&request, &caller, tenant, within).await.map_err(SubmitError)
+        self.shared.admit_within(request, &caller, tenant, within).await.map_err(SubmitError)
     }
 }

@@ -5,6 +5,7 @@
 //!
 //! Always true:
 //! - under overload a connection is not read, so its sender keeps the messages;
+//! - a message is never rejected: a long one is split, and one with a time that admission would reject gets the time of receipt;
 //! - a message that was read and cannot be admitted is counted as dropped;
 //! - what waits in a listener takes only its own shares of the memory budget, so it cannot stop senders on other ports;
 //! - a connection or a datagram that does not begin like syslog is refused. Any web page can make a browser send to this machine.
@@ -21,7 +22,7 @@ use crate::limits::{
 use crate::receiver::Receiver;
 use crate::translated::{TranslatedRequest, translate_within};
 use basics::{MemoryBudget, Reservation, TenantId, TenantName, Timestamp};
-use codecs::syslog::{MessageBatch, SenderZone, SenderZones};
+use codecs::syslog::{Frame, MessageBatch, SenderZone, SenderZones};
 use codecs::translation::RequestBuilder;
 use model::IpRange;
 use pipeline::{Protocol, RefusedRequest, Telemetry};
@@ -197,7 +198,7 @@ impl Context {
     }
 
     /// Adds a message to a batch, which it begins if there is none. Returns false if the listener has no memory for it.
-    fn try_add(&self, message: &[u8], peer: IpAddr, batch: &mut Option<Batch>) -> bool {
+    fn try_add(&self, frame: Frame<'_>, peer: IpAddr, batch: &mut Option<Batch>) -> bool {
         if batch.is_none() {
             *batch = self.batch_memory.try_reserve(0).map(|memory| Batch {
                 messages: MessageBatch::default(),
@@ -208,12 +209,12 @@ impl Context {
         }
         let Some(Batch { messages, memory, .. }) = batch else { return false };
         // Steps save most messages a visit to the budget. The longest message must fit into the smallest share too.
-        let needed_bytes = messages.memory_bytes_with(message).next_multiple_of(MEMORY_STEP_BYTES) as u64;
+        let needed_bytes = messages.memory_bytes_with(frame.bytes).next_multiple_of(MEMORY_STEP_BYTES) as u64;
         if !memory.try_grow_to(needed_bytes.min(self.batch_memory.limit_bytes())) {
             batch.take_if(|batch| batch.messages.message_count() == 0);
             return false;
         }
-        messages.push(message, peer.to_canonical());
+        messages.push_frame(frame, peer.to_canonical());
         true
     }
 
@@ -262,11 +263,15 @@ impl Context {
     async fn translate(&self, batch: &Batch, tenant: TenantId) -> Result<TranslatedRequest, ReceiveError> {
         let limits = self.receiver.shared.allowance(tenant).body;
         let mut reservation = limits.reserve(0).await.map_err(|error| ReceiveError::Body(error.into()))?;
+        let ingest = self.receiver.shared.ingest(Telemetry::Logs);
         let translated = translate_within(
             &limits,
             &mut reservation,
             batch.messages.translated_bytes(),
-            || RequestBuilder::from_stream(batch.received_at),
+            || {
+                RequestBuilder::from_stream(batch.received_at)
+                    .accepting(ingest.accepted_times(tenant, batch.received_at))
+            },
             |out| batch.messages.translate(&self.zones, out),
         );
         let ((), message) = translated.await.map_err(ReceiveError::Body)?;

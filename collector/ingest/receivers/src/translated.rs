@@ -3,8 +3,9 @@
 //! Their clients do not retry as OTLP's do. Of eleven, none followed `Retry-After`, six gave up after 429 and four after 503, and
 //! three repeated a request after 400. Hence three rules:
 //! - a request waits out an overload or a quota, and is refused only then, with 503;
-//! - a request of which a part is stored gets a success response. Its rejected records are counted and listed instead;
-//! - an odd record is kept rather than refused.
+//! - an odd record is kept rather than rejected, and one that is too large is split or truncated;
+//! - a record that is rejected all the same never gets a success. Its item fails, or else the request does with 400, although its
+//!   other records are stored. A repetition of that request is recognised as a retry.
 //!
 //! Start at [`ReceiverState::receive`].
 
@@ -33,7 +34,7 @@ use std::fmt::Display;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The reason of a request that is answered with success although some of its records are rejected.
+/// The reason of a request of which some records are rejected.
 const REJECTED: &str = "rejected";
 
 /// Renders an error in a protocol's format.
@@ -119,14 +120,14 @@ impl ReceiverState {
             self.count_unread(signal, tenant, unread.read_bytes(), &error);
             ReceiveError::Body(error)
         })?;
-        let receipt = self.admit_within(&request, &caller, tenant, SENDER_WAIT).await?;
+        let receipt = self.admit_within(request, &caller, tenant, SENDER_WAIT).await?;
         Ok(AdmittedRequest { result, receipt, response_memory })
     }
 
     /// Admits a request, and repeats that after retryable errors for up to `within`.
     pub(crate) async fn admit_within(
         &self,
-        request: &TranslatedRequest,
+        mut request: TranslatedRequest,
         caller: &Caller,
         tenant: TenantId,
         within: Duration,
@@ -135,14 +136,18 @@ impl ReceiverState {
         let mut backoff = Backoff::new(ATTEMPT_PAUSE_MIN, ATTEMPT_PAUSE_MAX);
         loop {
             let is_last_attempt = Instant::now() >= end;
-            match self.attempt(request, caller, tenant, is_last_attempt).await {
+            if is_last_attempt {
+                // The message waits no longer. Counted twice, a large one might never fit.
+                request.reservation.shrink_to(0);
+            }
+            match self.attempt(&request, caller, tenant, is_last_attempt).await {
                 Err(error) if !is_last_attempt && error.class().is_retryable() => {
                     let pause = backoff.next_pause();
                     let wait = match error {
                         ReceiveError::Ingest(IngestError::Quota(over)) => over.wait().max(ATTEMPT_PAUSE_MIN),
                         // A listener that stops waits for its requests.
                         ReceiveError::Ingest(IngestError::Stopping) => {
-                            return self.attempt(request, caller, tenant, true).await;
+                            return self.attempt(&request, caller, tenant, true).await;
                         }
                         _ => pause,
                     };
@@ -169,7 +174,7 @@ impl ReceiverState {
         let packed = off_the_loop(message.len(), || codecs::deflate::deflate(coding, message)).map(Bytes::from);
         // Admission keeps a reservation of its own until the records are stored, or drops it with an error.
         let budget = self.allowance(tenant).body.budget;
-        let bytes = reservation.bytes() + packed.as_ref().map_or(0, Bytes::len) as u64;
+        let bytes = reservation.bytes().max(message.len() as u64) + packed.as_ref().map_or(0, Bytes::len) as u64;
         let Some(reservation) = budget.try_reserve(bytes) else {
             let error = BodyError::Collect(CollectError::Memory { limit_bytes: budget.limit_bytes() });
             if is_last_attempt {
@@ -212,22 +217,19 @@ pub(crate) async fn translate_within<T>(
     }
 }
 
-/// True when the request had records, and none of them is stored.
-pub(crate) fn is_all_rejected(receipt: &Receipt) -> bool {
-    receipt.rejected > 0 && receipt.rejected >= receipt.received
-}
-
-/// Answers in plain text, as Loki and Zipkin do.
+/// Answers in plain text, as Loki and Zipkin do. Loki also answers 400 when it has stored the other entries.
 pub(crate) fn text_outcome(
     shared: &ReceiverState,
     outcome: Result<AdmittedRequest<()>, ReceiveError>,
     success: StatusCode,
 ) -> Response<ReplyBody> {
     match outcome {
-        Ok(AdmittedRequest { receipt, .. }) if is_all_rejected(&receipt) => {
-            with_rejections(text_failure(StatusCode::BAD_REQUEST, &receipt.message), &receipt)
+        Ok(AdmittedRequest { receipt, .. }) if receipt.rejected > 0 => {
+            let others = if receipt.rejected < receipt.received { "; the others are stored" } else { "" };
+            let message = format!("{}{others}", receipt.message);
+            with_rejections(text_failure(StatusCode::BAD_REQUEST, &message), &receipt)
         }
-        Ok(AdmittedRequest { receipt, .. }) => with_rejections(empty_reply(success), &receipt),
+        Ok(_) => empty_reply(success),
         Err(error) => refused(shared, &error, text_failure),
     }
 }

@@ -51,7 +51,7 @@ fn render(requests: &[(RequestKey, KnownRequest)], repeats: &[u64]) -> Vec<u8> {
     bytes.extend_from_slice(&encode_count(requests.len()));
     bytes.extend_from_slice(&encode_count(repeats.len()));
     for (key, known) in requests {
-        let Receipt { received, rejected, message, written } = &known.receipt;
+        let Receipt { received, rejected, message, written, .. } = &known.receipt;
         bytes.extend_from_slice(&known.masked_key.as_deref().unwrap_or(key).hash().to_le_bytes());
         bytes.extend_from_slice(&key.tenant.0.to_le_bytes());
         bytes.extend_from_slice(&known.position.to_le_bytes());
@@ -105,7 +105,7 @@ fn take_request(input: &mut ByteReader<'_>) -> Option<(RequestKey, KnownRequest)
         KnownRequest {
             position,
             received_at,
-            receipt: Receipt { received, rejected, message, written },
+            receipt: Receipt { received, rejected, message, written, ..Receipt::default() },
             masked_key: None,
         },
     ))

@@ -1,6 +1,7 @@
 //! What shippers ask before they send: the version, the licence, the health, and whether their templates exist.
 //!
-//! Templates, pipelines and policies have no effect here. Every one is said to exist, so that shippers do not upload theirs.
+//! Templates and policies have no effect here. Every one is said to exist, so that shippers do not upload theirs. Of ingest
+//! pipelines only those of Filebeat's modules are: the upload of any other is [checked](super::ingest_pipeline).
 
 use super::{failure, json_reply};
 use crate::reply::ReplyBody;
@@ -9,7 +10,7 @@ use serde_json::json;
 
 /// The last of version 8, which clients and shippers of the versions 7.17, 8 and 9 accept.
 const VERSION: &str = "8.19.0";
-const SETUP: [&str; 6] = ["_index_template", "_template", "_component_template", "_ilm", "_ingest", "_data_stream"];
+const SETUP: [&str; 5] = ["_index_template", "_template", "_component_template", "_ilm", "_data_stream"];
 
 /// Answers a request that carries no documents.
 pub(super) fn respond(method: &Method, path: &str) -> Response<ReplyBody> {
@@ -32,6 +33,8 @@ pub(super) fn respond(method: &Method, path: &str) -> Response<ReplyBody> {
         ["_xpack"] if is_read => {
             json!({ "license": licence, "features": { "ilm": { "available": false, "enabled": false } } })
         }
+        ["_ingest", "pipeline", name] if is_read && name.starts_with("filebeat-") => json!({ "acknowledged": true }),
+        ["_ingest", "pipeline", ..] if is_read => return json_reply(StatusCode::NOT_FOUND, "{}"),
         [kind, _, ..] if SETUP.contains(&kind) && *method != Method::DELETE => json!({ "acknowledged": true }),
         // Acknowledged records are durable, and are found without either.
         ["_refresh" | "_flush"] | [_, "_refresh" | "_flush"] => {

@@ -6,7 +6,7 @@ use crate::limits::{
     SYSLOG_SHORT_MESSAGE_BYTES,
 };
 use basics::{Reservation, TenantId};
-use codecs::syslog::{Framer, Opening};
+use codecs::syslog::{Frame, Framer, Opening};
 use service::server::Arrival;
 use service::tls::Tls;
 use service::{Activity, Caller, ConnectionInfo, ConnectionSlot, Listener, Server};
@@ -109,6 +109,9 @@ impl<'c> Connection<'c> {
             if !may_read {
                 // It is we who pause, and then ask for memory again.
                 self.pause_at = None;
+                self.cut_at = None;
+            } else if self.long_message.is_some() {
+                self.cut_at.get_or_insert_with(|| Instant::now() + SYSLOG_MESSAGE_TIMEOUT);
             }
             let retry_at = (!may_read).then(|| Instant::now() + ATTEMPT_PAUSE_MIN);
             let batch_due = self.batcher.batch.as_ref().map(|batch| batch.due);
@@ -228,7 +231,7 @@ impl<'c> Connection<'c> {
 
 impl Batcher<'_> {
     /// Adds a message, and waits for memory if it must. Its own batch is admitted first, so that it holds none while it waits.
-    async fn add(&mut self, message: &[u8]) {
+    async fn add(&mut self, message: Frame<'_>) {
         if self.batch.as_ref().is_some_and(Batch::is_full) {
             self.admit().await;
         }

@@ -5,6 +5,7 @@
 use super::{Batch, Context};
 use crate::limits::{DATAGRAM_BYTES_MAX, SYSLOG_DRAIN, SYSLOG_LINGER, UDP_BATCHES_MAX};
 use basics::TenantId;
+use codecs::syslog::Frame;
 use std::net::IpAddr;
 use tokio::net::UdpSocket;
 use tokio::sync::mpsc;
@@ -66,12 +67,12 @@ impl Reader<'_> {
         if !codecs::syslog::is_message(datagram) {
             return self.context.note_other_protocol(peer, datagram);
         }
-        if self.context.try_add(datagram, peer, &mut self.batch) {
+        if self.context.try_add(Frame::whole(datagram), peer, &mut self.batch) {
             return;
         }
         // A new batch needs less memory to grow than a large one.
         self.hand_over();
-        if !self.context.try_add(datagram, peer, &mut self.batch) {
+        if !self.context.try_add(Frame::whole(datagram), peer, &mut self.batch) {
             self.context.count_dropped(self.tenant, 1, TOO_FAST);
         }
     }

@@ -9,7 +9,8 @@ fn filled(requests: u64) -> Retries {
     let retries = Retries::default();
     for position in 1..=requests {
         let written = WrittenCounts { histograms: 2, exemplars: 5 };
-        let receipt = Receipt { received: 3, rejected: 1, message: format!("odd {position}"), written };
+        let receipt =
+            Receipt { received: 3, rejected: 1, message: format!("odd {position}"), written, ..Receipt::default() };
         let key = RequestKey::new(TenantId(16), Telemetry::Logs, &position.to_le_bytes());
         retries.remember(
             key,
