@@ -3,11 +3,12 @@
 use super::operation::with_keys;
 use super::{Fleet, QUERY_LOG, build_plan, json, process_name};
 use crate::calls::{finds, gauge, send_json, send_logs, value};
-use crate::endings::start_ready;
+use crate::endings::{start_ready, stopped_cleanly};
 use serde_json::{Value, json};
+use std::net::SocketAddr;
 use std::process::Command;
 use testkit::http_client::percent_encoded;
-use testkit::outrigger_process::OutriggerProcess;
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
 use testkit::{eventually, reserve_address};
 use tests::real_input::ExternalProcess;
 
@@ -61,11 +62,9 @@ fn no_profile_gives_a_silently_short_result() {
     }
 }
 
-#[test]
-fn inserts_are_split_for_a_proxy_with_a_size_limit() {
-    let fleet = Fleet::for_one_server();
+/// Starts a proxy in front of ClickHouse that refuses bodies over 40 KiB.
+fn limiting_proxy(fleet: &Fleet, address: SocketAddr) -> ExternalProcess {
     let dir = fleet.dir.path();
-    let address = reserve_address().unwrap();
     let folders =
         ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(|kind| format!("{kind}_temp_path {kind};")).concat();
     let config = format!(
@@ -76,8 +75,36 @@ fn inserts_are_split_for_a_proxy_with_a_size_limit() {
     std::fs::write(dir.join("nginx.conf"), config).unwrap();
     let mut command = Command::new("nginx");
     command.args(["-e", "stderr", "-c", "nginx.conf", "-p"]).arg(dir);
-    let proxy = ExternalProcess::start("nginx", command, address, dir);
-    let process = start_ready(&build_plan(dir, "a", address));
+    ExternalProcess::start("nginx", command, address, dir)
+}
+
+#[test]
+fn a_move_splits_its_inserts_for_a_proxy_with_a_size_limit() {
+    let fleet = Fleet::for_one_server();
+    let address = reserve_address().unwrap();
+    let proxy = limiting_proxy(&fleet, address);
+    let plan = build_plan(fleet.dir.path(), "a", address);
+    let embedded = start_ready(&ProcessPlan { collector_yaml: String::new(), ..plan.clone() }.with_small_heads());
+    send_numbered(&embedded, 8_000);
+    eventually("the lines are sealed", || embedded.printed().contains("records written to parts"));
+    stopped_cleanly(embedded);
+    let config = fleet.dir.path().join("move.yaml");
+    std::fs::write(&config, format!("collector:\n{}", plan.collector_yaml)).unwrap();
+    let mut command = Command::new(binary_path());
+    let moved = command.args(["data", "move-to-clickhouse", "--config"]).args([&config, &plan.data_dir]).output();
+    assert!(moved.as_ref().unwrap().status.success() && proxy.printed().contains("too large body"), "{moved:?}");
+    let process = start_ready(&plan);
+    eventually("each line is stored once", || {
+        query(&process, "* | stats count(), count_distinct(body.n)")["rows"] == json!([[8_000, 8_000]])
+    });
+}
+
+#[test]
+fn inserts_are_split_for_a_proxy_with_a_size_limit() {
+    let fleet = Fleet::for_one_server();
+    let address = reserve_address().unwrap();
+    let proxy = limiting_proxy(&fleet, address);
+    let process = start_ready(&build_plan(fleet.dir.path(), "a", address));
     send_numbered(&process, 8_000);
     eventually("each line is stored once", || {
         query(&process, "* | stats count(), count_distinct(body.n)")["rows"] == json!([[8_000, 8_000]])

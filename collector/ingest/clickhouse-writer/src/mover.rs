@@ -11,7 +11,7 @@ use crate::limits::{MOVE_SLICE_RECORDS, MOVE_STEP_RECORDS};
 use crate::position_file::{DIR, PositionFile};
 use crate::writer::WriterResources;
 use basics::{ByteReader, Disk, OpenMode, StateError, TenantName, error_chain};
-use clickhouse_store::{Commit, Insert, KnownSeries, Run, SampleInsert};
+use clickhouse_store::{ClickHouseError, Commit, Insert, KnownSeries, Run, SampleInsert};
 use engine::Lifecycle;
 use engine::manifest::PartEntry;
 use metric_store::MetricStore;
@@ -78,9 +78,33 @@ fn file_name(signal: Telemetry) -> String {
     format!("moving-{}", signal.name())
 }
 
+/// Repeats a move while a proxy refuses ever smaller requests. After each refusal the client splits its inserts further.
+fn with_smaller_inserts(attempt: impl Fn() -> Result<(), WriterError>) -> Result<(), WriterError> {
+    let mut refused_bytes = usize::MAX;
+    loop {
+        match attempt() {
+            Err(WriterError::ClickHouse(ClickHouseError::RequestTooLarge { request_bytes }))
+                if request_bytes < refused_bytes =>
+            {
+                refused_bytes = request_bytes;
+            }
+            outcome => return outcome,
+        }
+    }
+}
+
 impl Mover<'_> {
     /// Moves all log records or spans of a store that are in parts.
     pub fn move_records(&self, store: &RecordStore, rules: &RetentionRules) -> Result<(), WriterError> {
+        with_smaller_inserts(|| self.try_move_records(store, rules))
+    }
+
+    /// Moves all samples of a store that are in parts, one day of one tenant at a time.
+    pub fn move_samples(&self, store: &MetricStore, rules: &RetentionRules) -> Result<(), WriterError> {
+        with_smaller_inserts(|| self.try_move_samples(store, rules))
+    }
+
+    fn try_move_records(&self, store: &RecordStore, rules: &RetentionRules) -> Result<(), WriterError> {
         let lifecycle = store.parts().lifecycle();
         let client = self.resources.client;
         let mut progress = self.begin(store.signal().into(), lifecycle)?;
@@ -131,8 +155,7 @@ impl Mover<'_> {
         Ok(())
     }
 
-    /// Moves all samples of a store that are in parts, one day of one tenant at a time.
-    pub fn move_samples(&self, store: &MetricStore, rules: &RetentionRules) -> Result<(), WriterError> {
+    fn try_move_samples(&self, store: &MetricStore, rules: &RetentionRules) -> Result<(), WriterError> {
         let mut progress = self.begin(Telemetry::Metrics, store.lifecycle())?;
         let manifest = store.lifecycle().manifest();
         let mut days = BTreeMap::<_, Vec<&PartEntry>>::new();
