@@ -6,6 +6,9 @@ use service::ExitCode;
 use service::config::ValidationErrors;
 use std::error::Error;
 
+/// The exit code of a command that has done only a part of its work: some records were rejected, or its result was cut short.
+pub(crate) const INCOMPLETE: u8 = 3;
+
 /// A message and an exit code (docs/reference/exit-codes.md).
 #[derive(Debug)]
 pub(crate) struct Failure {
@@ -31,7 +34,12 @@ impl Failure {
         Failure::with(ExitCode::Unavailable, message)
     }
 
-    /// A gate did not pass. Only a gate ends with a code below 64.
+    /// The command has stored or printed only a part of what it was asked for.
+    pub(crate) fn incomplete(message: String) -> Failure {
+        Failure { message, exit_code: INCOMPLETE, is_of_credential: false }
+    }
+
+    /// A gate did not pass.
     pub(crate) fn verdict(exit_code: u8, message: String) -> Failure {
         Failure { message, exit_code, is_of_credential: false }
     }

@@ -38,6 +38,7 @@ fn main() -> std::process::ExitCode {
         Err(error) => return print_parser_message(error),
     };
     match run(line) {
+        Ok(()) if output::response::was_cut_short() => std::process::ExitCode::from(failure::INCOMPLETE),
         Ok(()) => ExitCode::Fine.into(),
         Err(failure) => {
             eprintln!("outrigger: {}", failure.message);

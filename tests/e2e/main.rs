@@ -43,6 +43,7 @@ mod mcp;
 mod mesh;
 mod metrics;
 mod names;
+mod outcomes;
 mod overload;
 mod page;
 mod queue;

@@ -2,8 +2,9 @@
 
 mod host;
 
-use crate::calls::ask;
+use crate::calls::{ask, logs_at, now_ns};
 use crate::endings::{balanced, stopped_cleanly};
+use crate::outcomes::joined;
 use crate::ways_in::{TRACE, doctor, found, now, start};
 use flate2::Compression;
 use flate2::write::GzEncoder;
@@ -78,8 +79,9 @@ fn files_keep_their_times_and_old_lines_are_reported() {
         "raise collector.logs.retention",
         "Sent 3 records from 6 lines.",
         "1 rejected: time is older than the retention period",
+        "outrigger logs --since 3d",
     ] {
-        assert!(code == 0 && printed.contains(part), "{printed}");
+        assert!(code == 3 && printed.contains(part), "{printed}");
     }
     assert!(found(&process, "env=test", 3).iter().all(|record| record["time"] == time.to_string()));
     found(&process, &format!("service=shop level=info trace_id={TRACE}"), 1);
@@ -388,12 +390,57 @@ fn a_file_of_otlp_requests_is_sent_as_it_is() {
         assert!(code == 64 && printed.contains("holds OTLP requests"), "{printed}");
     }
     let (code, printed) = Sender::start(&process, dir.path(), "lines.jsonl.gz indented.json").end(dir.path());
-    assert!(code == 0 && printed.contains("Sent 3 records from 3 OTLP requests.\n  1 rejected"), "{printed}");
+    assert!(code == 3 && printed.contains("Sent 3 records from 3 OTLP requests.\n  1 rejected"), "{printed}");
     assert_eq!(found(&process, "service=cart", 1)[0]["body"], "paid");
     assert!(!doctor(&process, dir.path()).contains("no telemetry"));
 
     fs::write(dir.path().join("cut.json"), format!("{metrics}\n{{\"resourceMetrics\":[")).unwrap();
     let (code, printed) = Sender::start(&process, dir.path(), "cut.json").end(dir.path());
     assert!(code == 65 && printed.contains("cannot read") && printed.contains("Sent 1 record"), "{printed}");
+    stopped_cleanly(process);
+}
+
+#[test]
+fn following_goes_on_after_a_rejected_line() {
+    let dir = tempfile::tempdir().unwrap();
+    let process = start(dir.path(), "");
+    let mut file = File::create(dir.path().join("app.log")).unwrap();
+    let sender = Sender::start(&process, dir.path(), "-f app.log");
+    writeln!(file, "2020-01-01T10:00:00Z INFO old").unwrap();
+    eventually("the line is rejected", || balanced(&process).rejected == 1);
+    writeln!(file, "{} INFO fresh", now()).unwrap();
+    found(&process, "fresh", 1);
+    kill_process(Pid::from_child(&sender.0), Signal::TERM).unwrap();
+    assert_eq!(sender.end(dir.path()).0, 3);
+    stopped_cleanly(process);
+}
+
+#[test]
+fn a_long_line_is_kept_in_marked_pieces() {
+    let dir = tempfile::tempdir().unwrap();
+    let process = start(dir.path(), "");
+    // Each of these bytes becomes three, so a piece is split once more.
+    let line = [b"begin ".as_slice(), &[0xff; 600_000], b" end\nnext\n"].concat();
+    fs::write(dir.path().join("app.log"), line).unwrap();
+    let (code, printed) = Sender::start(&process, dir.path(), "app.log").end(dir.path());
+    assert_eq!(code, 0, "{printed}");
+    let (text, marks) = joined(&found(&process, "outrigger.split:*", 4));
+    assert!(text == format!("begin {} end", "\u{fffd}".repeat(600_000)));
+    assert_eq!(marks, ["first", "middle", "middle", "last"]);
+    found(&process, "next NOT outrigger.split:*", 1);
+    stopped_cleanly(process);
+}
+
+#[test]
+fn an_otlp_request_beyond_the_collectors_limit_is_divided() {
+    let dir = tempfile::tempdir().unwrap();
+    // Such a budget holds a request of 6 MiB.
+    let plan = ProcessPlan { more_yaml: "memory: { budget: 64MiB }\n".to_owned(), ..ProcessPlan::in_dir(dir.path()) };
+    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+    let body = "x".repeat(1_000);
+    let request = logs_at((0..10_000).map(|_| (now_ns(), body.as_str())));
+    fs::write(dir.path().join("large.json"), request.to_string()).unwrap();
+    let (code, printed) = Sender::start(&process, dir.path(), "large.json").end(dir.path());
+    assert!(code == 0 && balanced(&process).stored == 10_000, "{printed}");
     stopped_cleanly(process);
 }

@@ -5,7 +5,7 @@ use crate::client::connection::ConnectionArgs;
 use crate::client::queries::get;
 use crate::client::times::TimesArgs;
 use crate::failure::Failure;
-use crate::output::response::print;
+use crate::output::response::{note_cut_short, print};
 use crate::output::table::Table;
 use crate::output::values::{duration, quoted};
 use crate::terminal::text::escaped;
@@ -75,7 +75,9 @@ pub(crate) async fn run(args: CompareArgs) -> Result<(), Failure> {
     let response: Compared = decode(&json)?;
     print(&json, args.json, |_| report(&response, noun))?;
     if response.has_more_operations {
-        note("a service has too many operations to examine all for slow spans; narrow the search with --among");
+        note_cut_short(
+            "a service has too many operations to examine all for slow spans; narrow the search with --among",
+        );
     }
     if let Some(operation) = &response.main_operation {
         note(&format!(

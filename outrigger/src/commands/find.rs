@@ -60,7 +60,7 @@ pub(crate) async fn run(args: FindArgs) -> Result<(), Failure> {
         note("no name matches; to search the text of records, use `outrigger logs`");
     }
     if let Some(reason) = missing(&response) {
-        note(&format!("names may be missing: {reason}"));
+        crate::output::response::note_cut_short(&format!("names may be missing: {reason}"));
     }
     Ok(())
 }

@@ -10,7 +10,7 @@ use crate::client::api::{ApiClient, Page, SearchCall};
 use crate::client::connection::ConnectionArgs;
 use crate::failure::Failure;
 use crate::output::records::{Palette, View};
-use crate::output::response::cut_short_text;
+use crate::output::response::{cut_short_text, note_cut_short};
 use crate::output::{explain, nothing};
 use crate::plural::counted;
 use crate::terminal::text::json_line;
@@ -104,7 +104,7 @@ pub(crate) async fn run(args: LogsArgs) -> Result<(), Failure> {
         return Ok(());
     }
     if let Some(reason) = &page.cut_short {
-        note(&cut_short_text(reason, &page.missing));
+        note_cut_short(&cut_short_text(reason, &page.missing));
     }
     if page.is_sampled {
         note(api_types::completeness::SAMPLED);
@@ -165,6 +165,7 @@ async fn fetch(client: &ApiClient, args: &LogsArgs, limit: usize) -> Result<Page
         let stands_still = page.next.is_some() && page.next == cursor;
         whole.records.extend(page.records);
         whole.is_sampled |= page.is_sampled;
+        whole.cut_short.take_if(|reason| leaves_no_gap(reason));
         whole.cut_short =
             whole.cut_short.take().filter(|reason| reason != "missing" || page.cut_short.is_none()).or(page.cut_short);
         if whole.missing.is_empty() {
@@ -175,10 +176,19 @@ async fn fetch(client: &ApiClient, args: &LogsArgs, limit: usize) -> Result<Page
         whole.took_ms += page.took_ms;
         whole.explain = explain::sum(whole.explain.take(), page.explain.take());
         cursor = page.next;
-        if cursor.is_none() || stands_still || whole.records.len() >= limit {
+        let is_at_limit = whole.records.len() >= limit;
+        if is_at_limit {
+            whole.cut_short.take_if(|reason| leaves_no_gap(reason));
+        }
+        if cursor.is_none() || stands_still || is_at_limit {
             return Ok(whole);
         }
     }
+}
+
+/// True when a page that was cut short for this reason lacks only older records, with which the next page begins.
+fn leaves_no_gap(reason: &str) -> bool {
+    matches!(reason, "memory" | "deadline")
 }
 
 fn view_for(args: &LogsArgs) -> View {

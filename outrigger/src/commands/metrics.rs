@@ -11,7 +11,7 @@ use crate::client::connection::{Connection, ConnectionArgs};
 use crate::client::queries::{get, list};
 use crate::client::times::TimesArgs;
 use crate::failure::Failure;
-use crate::output::response::print;
+use crate::output::response::{note_cut_short, print};
 use crate::output::table::Table;
 use crate::terminal::text::escaped;
 use crate::terminal::{note, terminal_columns};
@@ -19,6 +19,9 @@ use api_types::names::Names;
 use chart::Line;
 use serde_json::Value;
 use std::io::{self, IsTerminal};
+
+/// The end of each warning about data that a result lacks. Prometheus' API has no field for that.
+const LACKS_DATA: &str = "may be missing";
 
 /// Query metrics in PromQL: 'rate(http_requests_total[5m])'. Without a query, list all metrics.
 #[derive(Debug, clap::Args)]
@@ -85,7 +88,12 @@ pub(crate) async fn run(args: MetricsArgs) -> Result<(), Failure> {
     })?;
     let notes: Vec<&Value> = ["warnings", "infos"].into_iter().flat_map(|key| list(&response, key)).collect();
     for warning in &notes {
-        note(&escaped(warning.as_str().unwrap_or_default()));
+        let text = escaped(warning.as_str().unwrap_or_default());
+        if text.ends_with(LACKS_DATA) {
+            note_cut_short(&text);
+        } else {
+            note(&text);
+        }
     }
     match list(&response["data"], "result").len() {
         0 if !notes.is_empty() => note("the result is empty"),

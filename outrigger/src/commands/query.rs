@@ -7,7 +7,7 @@ use crate::client::api::{ApiClient, decode};
 use crate::client::connection::ConnectionArgs;
 use crate::failure::Failure;
 use crate::output::query_result::shown;
-use crate::output::response::incomplete_text;
+use crate::output::response::note_completeness;
 use crate::output::{explain, nothing};
 use crate::terminal::text::json_line;
 use crate::terminal::{note, terminal_columns};
@@ -74,9 +74,7 @@ pub(crate) async fn run(args: QueryArgs) -> Result<(), Failure> {
         }
         Ok(()) | Err(_) => {}
     }
-    if let Some(text) = incomplete_text(response.completeness()) {
-        note(&text);
-    }
+    note_completeness(response.completeness());
     if matches!(&response, QueryResponse::Table(table) if table.summary.approximate) {
         note(
             "the result is approximate: percentiles and distinct counts are within 1% for the records read, and `top` may lack rare values",

@@ -3,7 +3,7 @@
 //! A thread reads and translates (`read`, `watch`), while this task uploads its batches one by one.
 //!
 //! Always true:
-//! - only a few batches are in memory, whatever the size of the input. A request in an OTLP file is one batch, however large;
+//! - only a few batches are in memory, whatever the size of the input. Only a request in an OTLP file is read whole, up to a limit;
 //! - the position of a followed file is saved after the collector has acknowledged everything before it.
 
 mod batch;
@@ -239,7 +239,8 @@ async fn upload(inputs: Inputs, uploader: &Uploader, url: Option<&str>) -> Resul
     let upload = async {
         while let Some(Batch { request, positions, counts, errors, .. }) = reader.batches.recv().await {
             summary.note_errors(errors);
-            summary.add(counts, uploader.upload(request, &progress).await?);
+            let result = uploader.upload(request.as_ref(), &progress).await?;
+            summary.add(counts, request.as_ref(), result);
             positions::save(&positions)?;
         }
         Ok(())

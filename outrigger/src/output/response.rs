@@ -1,4 +1,7 @@
 //! Prints a response as text or as JSON, and says why it is incomplete.
+//!
+//! Always true: a command that notes that its result was cut short goes on to its end, and then exits with
+//! [`INCOMPLETE`](crate::failure::INCOMPLETE). A result that has only reached its `--limit` is not cut short.
 
 use crate::failure::Failure;
 use crate::terminal::note;
@@ -7,6 +10,30 @@ use api_types::completeness::{Completeness, MissingCollector, SAMPLED};
 use serde::Deserialize;
 use serde_json::Value;
 use std::io::{self, IsTerminal};
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// A process runs one command, so this belongs to its exit code.
+static WAS_CUT_SHORT: AtomicBool = AtomicBool::new(false);
+
+/// Tells the user what a printed result lacks, and scripts too, by the exit code.
+pub(crate) fn note_cut_short(text: &str) {
+    WAS_CUT_SHORT.store(true, Ordering::Relaxed);
+    note(text);
+}
+
+/// True once [`note_cut_short`] was called.
+pub(crate) fn was_cut_short() -> bool {
+    WAS_CUT_SHORT.load(Ordering::Relaxed)
+}
+
+/// Notes what a printed result lacks, if anything. A result about sampled records has all that is stored, so it is not cut short.
+pub(crate) fn note_completeness(completeness: &Completeness) {
+    if let Some(reason) = completeness.reason() {
+        note_cut_short(&cut_short_text(reason, &completeness.missing));
+    } else if completeness.sampled {
+        note(SAMPLED);
+    }
+}
 
 /// What a response lacks, and what helps; `None` when it is complete.
 pub(crate) fn incomplete_text(completeness: &Completeness) -> Option<String> {
@@ -41,8 +68,8 @@ pub(crate) fn cut_short_text(reason: &str, missing: &[MissingCollector]) -> Stri
 pub(crate) fn print(response: &Value, as_json: bool, render: impl FnOnce(&Value) -> String) -> Result<(), Failure> {
     let text = if as_json { json_line(response, io::stdout().is_terminal()) } else { render(response) };
     crate::terminal::print(&text)?;
-    if let Some(text) = Completeness::deserialize(response).ok().as_ref().and_then(incomplete_text) {
-        note(&text);
+    if let Ok(completeness) = Completeness::deserialize(response) {
+        note_completeness(&completeness);
     }
     Ok(())
 }

@@ -96,7 +96,7 @@ impl PastArgs {
             "\nfrom {start} to {end} UTC: alerts fired: {fired}; alerting rules: {rules}; evaluations: {evaluations} in {took_ms:.0} ms\n"
         ))?;
         if failed > 0 {
-            return Err(Failure::unavailable(format!(
+            return Err(Failure::incomplete(format!(
                 "{failed} of {} could not be evaluated over the whole range",
                 counted(rules, "rule")
             )));

@@ -112,7 +112,7 @@ impl End {
                 lacks.fold(cut_short_text(reason, &[]), |text, lack| text + ";" + &escaped(lack))
             }),
         };
-        reason.map_or(Ok(()), |text| Err(Failure::unavailable(text)))
+        reason.map_or(Ok(()), |text| Err(Failure::incomplete(text)))
     }
 }
 

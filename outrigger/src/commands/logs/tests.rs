@@ -97,3 +97,13 @@ async fn a_limit_of_zero_still_returns_the_position_to_follow_from() {
     assert_eq!((page.records.len(), page.newest_sequence.as_deref()), (0, Some("9")));
     assert_eq!(requests[0]["limit"], 1, "the API takes no less");
 }
+
+#[tokio::test]
+async fn a_page_that_was_cut_short_is_completed_by_the_next() {
+    let first = r#"{"records":[{"sequence":"4"}],"next":"4","cut_short":"deadline","newest_sequence":"4",
+        "matched":0,"scanned":0,"took_ms":0}"#;
+    let second = r#"{"records":[{"sequence":"2"}],"next":null,"cut_short":null,"newest_sequence":"4",
+        "matched":0,"scanned":0,"took_ms":0}"#;
+    let (page, _) = fetched(vec![first, second], 100).await;
+    assert_eq!((page.records.len(), page.cut_short), (2, None));
+}

@@ -2,10 +2,12 @@
 
 use super::otlp_file::Signal;
 use super::positions::PositionChange;
-use basics::Clock;
-use collector::client::{Coding, Counts, LearnedTimes, RequestBuilder, deflate};
+use basics::{Clock, Timestamp};
+use bytes::Bytes;
+use collector::client::{Coding, Counts, LearnedTimes, RequestBuilder, deflate, shown_logs};
 use indicatif::ProgressBar;
 use service::{Shutdown, SystemClock};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 
@@ -17,7 +19,7 @@ const BATCH_AGE: Duration = Duration::from_millis(250);
 /// An OTLP request.
 pub(super) struct Request {
     /// Compressed with zstd.
-    pub(super) body: Vec<u8>,
+    pub(super) body: Bytes,
     pub(super) records: usize,
     /// The signal of a request in JSON that a file had. Translated lines are logs in protobuf.
     pub(super) json_signal: Option<&'static Signal>,
@@ -55,7 +57,17 @@ impl Request {
         if records == 0 {
             return None;
         }
-        Some(Request { body: deflate(Coding::Zstd, body)?, records, json_signal })
+        Some(Request { body: deflate(Coding::Zstd, body)?.into(), records, json_signal })
+    }
+
+    /// The times of the records that were made from lines, ascending.
+    pub(super) fn times(&self) -> Vec<Timestamp> {
+        let request = zstd::decode_all(&*self.body).expect("the batch was compressed here");
+        let (records, _) = shown_logs(&[], &request, Arc::new(SystemClock::new())).unwrap_or_default();
+        let fields = records.iter().filter_map(|fields| fields.iter().find(|(name, _)| name == "time"));
+        let mut times: Vec<Timestamp> = fields.filter_map(|(_, time)| Timestamp::parse_rfc3339(time)).collect();
+        times.sort_unstable();
+        times
     }
 }
 

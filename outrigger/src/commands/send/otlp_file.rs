@@ -1,10 +1,14 @@
 //! Files of OTLP requests in JSON, as the file exporter of the OpenTelemetry Collector writes them.
 //!
-//! Always true: a request is sent with the bytes that it has in the file. It is parsed only to find its signal and to count its records.
+//! Always true: a record is sent with the bytes that it has in the file. A request is parsed only to find its signal, to count its
+//! records, and to divide it if it is large.
+
+mod divide;
 
 use super::batch::{Batcher, Request};
 use super::unpack::unpack_text;
 use serde_json::value::RawValue;
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, BufReader, Read};
@@ -12,6 +16,8 @@ use std::path::Path;
 
 /// The first key of a file is within this many bytes, however it is indented.
 const START_BYTES: u64 = 256;
+/// A request is read whole before it is divided, so a longer one is refused.
+const REQUEST_MIB_MAX: usize = 256;
 
 /// What differs between logs, spans and metrics.
 #[derive(Debug)]
@@ -53,20 +59,45 @@ pub(super) fn has_requests(path: &Path) -> bool {
 /// When the file cannot be read, or has anything but requests. Those before the error are sent.
 pub(super) fn read(path: &Path, out: &mut Batcher) -> io::Result<()> {
     let text = unpack_text(out.progress.wrap_read(File::open(path)?))?.content;
+    let request_bytes = Cell::new(0);
+    let text = LimitedRequests { text, request_bytes: &request_bytes };
     let requests = serde_json::Deserializer::from_reader(BufReader::new(text)).into_iter::<Box<RawValue>>();
     for (index, written) in requests.enumerate() {
         if out.is_stopped() {
             break;
         }
         let written = written?;
+        request_bytes.set(0);
         let request = members(&written);
         let Some(signal) = SIGNALS.iter().find(|signal| request.contains_key(signal.keys[0])) else {
             return Err(io::Error::other(format!("its JSON value number {} is no OTLP request", index + 1)));
         };
-        let records = count_records(request[signal.keys[0]], &signal.keys[1..]);
-        out.hand_over_request(Request::compressed(written.get().as_bytes(), records, Some(signal)));
+        divide::each_part(&written, signal.keys, &mut |part| {
+            let records = serde_json::from_str(part).map_or(0, |part| count_in_object(part, signal.keys));
+            out.hand_over_request(Request::compressed(part.as_bytes(), records, Some(signal)));
+        });
     }
     Ok(())
+}
+
+/// Fails once a single request of a file is longer than [`REQUEST_MIB_MAX`].
+struct LimitedRequests<'c, R> {
+    text: R,
+    /// What was read since the last request ended.
+    request_bytes: &'c Cell<usize>,
+}
+
+impl<R: Read> Read for LimitedRequests<'_, R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        if self.request_bytes.get() > REQUEST_MIB_MAX << 20 {
+            let message =
+                format!("one of its OTLP requests is larger than {REQUEST_MIB_MAX} MiB; export smaller batches");
+            return Err(io::Error::other(message));
+        }
+        let length = self.text.read(buffer)?;
+        self.request_bytes.set(self.request_bytes.get() + length);
+        Ok(length)
+    }
 }
 
 /// Parses only the levels above the records, so their own depth does not matter.

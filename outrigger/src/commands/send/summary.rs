@@ -1,21 +1,26 @@
 //! What `outrigger send` tells its user: warnings as they arise, and the totals at the end.
 
+use super::batch::Request;
 use super::upload::UploadResult;
 use crate::failure::Failure;
 use crate::plural::counted;
-use basics::Clock;
-use collector::client::Counts;
+use basics::{Clock, Timestamp};
+use collector::client::{Counts, PartialSuccess};
 use indicatif::{HumanCount, ProgressBar};
 use service::SystemClock;
 use service::escape::escaped;
 use std::collections::BTreeMap;
 
 const TOO_OLD: &str = "older than the retention period";
+/// The reason of records that a response counts as rejected without saying why.
+const UNEXPLAINED: &str = "the collector gave no reason";
 
 pub(super) struct Summary {
     progress: ProgressBar,
     counts: Counts,
     stored: u64,
+    /// The time of the oldest line that is stored.
+    oldest_stored: Option<Timestamp>,
     /// The OTLP requests that files had.
     requests: u64,
     /// By the collector's reason.
@@ -25,7 +30,15 @@ pub(super) struct Summary {
 
 impl Summary {
     pub(super) fn new(progress: ProgressBar) -> Summary {
-        Summary { progress, counts: Counts::default(), stored: 0, requests: 0, rejected: BTreeMap::new(), errors: 0 }
+        Summary {
+            progress,
+            counts: Counts::default(),
+            stored: 0,
+            oldest_stored: None,
+            requests: 0,
+            rejected: BTreeMap::new(),
+            errors: 0,
+        }
     }
 
     pub(super) fn note_errors(&mut self, errors: Vec<String>) {
@@ -35,7 +48,8 @@ impl Summary {
         }
     }
 
-    pub(super) fn add(&mut self, counts: Counts, UploadResult { records, rejection, is_of_file }: UploadResult) {
+    pub(super) fn add(&mut self, counts: Counts, request: Option<&Request>, result: UploadResult) {
+        let UploadResult { records, rejection, is_of_file } = result;
         if counts.omitted_messages > 0 && self.counts.omitted_messages == 0 {
             self.warn("journalctl has omitted long messages; run it with --all");
         }
@@ -45,10 +59,11 @@ impl Summary {
         self.counts.add(counts);
         self.requests += u64::from(is_of_file);
         self.stored += records.saturating_sub(rejection.rejected);
-        // Each reason reads `2 of 9 log records rejected: REASON (…)`.
-        for sentence in rejection.message.split("; ") {
-            let Some((count, reason)) = sentence.split_once(" rejected: ") else { continue };
-            let reason = escaped(reason.split(" (").next().unwrap_or(reason)).to_string();
+        let mut too_old = 0;
+        for (reason, count) in reasons(&rejection) {
+            if reason.contains(TOO_OLD) {
+                too_old += count;
+            }
             if !self.rejected.contains_key(&reason) {
                 let advice = match (reason.contains(TOO_OLD), is_of_file) {
                     (false, _) => "",
@@ -58,8 +73,18 @@ impl Summary {
                 let rejected = if is_of_file { "records" } else { "lines" };
                 self.warn(&format!("the collector rejects some {rejected}: {reason}{advice}"));
             }
-            *self.rejected.entry(reason).or_default() +=
-                count.split(' ').next().and_then(|count| count.parse().ok()).unwrap_or(0);
+            *self.rejected.entry(reason).or_default() += count;
+        }
+        if let Some(request) = request
+            && !is_of_file
+            && rejection.rejected < records
+        {
+            // The records that are too old are the oldest.
+            let oldest = match too_old {
+                0 => counts.times.map(|(oldest, _)| oldest),
+                count => request.times().get(usize::try_from(count).unwrap_or(usize::MAX)).copied(),
+            };
+            self.oldest_stored = self.oldest_stored.into_iter().chain(oldest).min();
         }
         self.progress.set_message(format!("{} sent", counted(HumanCount(self.stored), "record")));
     }
@@ -86,7 +111,8 @@ impl Summary {
         }
         if self.stored > 0 && lines > 0 {
             // The suggested range is rounded up, so that it includes the oldest record.
-            let hours = times.map_or(0, |(oldest, _)| SystemClock::new().now().since(oldest).as_secs() / 3_600) + 1;
+            let hours =
+                self.oldest_stored.map_or(0, |oldest| SystemClock::new().now().since(oldest).as_secs() / 3_600) + 1;
             let since = if hours > 48 { format!("{}d", hours.div_ceil(24)) } else { format!("{hours}h") };
             let url = url.map(|url| format!(" --url {url}")).unwrap_or_default();
             text.push_str(&format!("Search them with `outrigger logs --since {since}{url}`.\n"));
@@ -94,19 +120,47 @@ impl Summary {
         text
     }
 
-    /// Fails if an input could not be read, or if nothing of them is stored.
+    /// Fails if an input could not be read, or if any record was rejected.
     pub(super) fn outcome(&self) -> Result<(), Failure> {
         if self.errors > 0 {
             return Err(Failure::corrupt(format!("{} could not be read to the end", counted(self.errors, "input"))));
         }
-        if self.stored == 0 && !self.rejected.is_empty() {
-            Err(Failure::corrupt(format!("all {} were rejected", if self.requests > 0 { "records" } else { "lines" })))
-        } else {
-            Ok(())
+        let rejected: u64 = self.rejected.values().sum();
+        if rejected == 0 {
+            return Ok(());
         }
+        Err(Failure::incomplete(match self.stored {
+            0 => format!("all {} were rejected", if self.requests > 0 { "records" } else { "lines" }),
+            stored => format!(
+                "the collector has rejected {} of {}",
+                HumanCount(rejected),
+                counted(HumanCount(stored + rejected), "record")
+            ),
+        }))
     }
 
     fn warn(&self, text: &str) {
         self.progress.suspend(|| eprintln!("warning: {text}"));
     }
+}
+
+/// The reasons of a response with their counts, which add up to its count of rejected records.
+fn reasons(rejection: &PartialSuccess) -> Vec<(String, u64)> {
+    let mut reasons = Vec::new();
+    let mut unexplained = rejection.rejected;
+    // Each reason reads `2 of 9 log records rejected: REASON (…)`, or `2 of 9 points dropped: REASON`.
+    for sentence in rejection.message.split("; ") {
+        let parts = sentence.split_once(" rejected: ").or_else(|| sentence.split_once(" dropped: "));
+        let Some((counts, reason)) = parts else { continue };
+        let count = counts.split(' ').next().and_then(|count| count.parse().ok()).unwrap_or(0).min(unexplained);
+        if count > 0 {
+            unexplained -= count;
+            reasons.push((escaped(reason.split(" (").next().unwrap_or(reason)).to_string(), count));
+        }
+    }
+    if unexplained > 0 {
+        let reason = if reasons.is_empty() && !rejection.message.is_empty() { &rejection.message } else { UNEXPLAINED };
+        reasons.push((escaped(reason).to_string(), unexplained));
+    }
+    reasons
 }

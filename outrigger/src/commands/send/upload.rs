@@ -46,11 +46,10 @@ impl Uploader {
     /// A retry has the same bytes, so the collector stores them once.
     pub(super) async fn upload(
         &self,
-        request: Option<Request>,
+        request: Option<&Request>,
         progress: &ProgressBar,
     ) -> Result<UploadResult, Failure> {
-        let Some(Request { body, records, json_signal }) = request else { return Ok(UploadResult::default()) };
-        let body = Bytes::from(body);
+        let Some(&Request { ref body, records, json_signal }) = request else { return Ok(UploadResult::default()) };
         let begun = Instant::now();
         let mut is_first = true;
         loop {

@@ -155,7 +155,11 @@ pub(crate) fn search(ctx: &QueryContext<'_>, input: SearchInput) -> Result<Buffe
     };
     let wants_reason = flag("why", params.why.as_deref())?;
     let snapshot = ctx.snapshot();
-    let result = executor::search(&snapshot, &request, guard)?;
+    let mut result = executor::search(&snapshot, &request, guard)?;
+    // The next row group does not fit the memory of queries. A client that follows `next` would ask for it for ever.
+    if result.cut_short == Some(CutShort::Memory) && result.records.is_empty() && result.next == request.before {
+        result.next = None;
+    }
     let mut newest = ArrivalCursor::at_end(&snapshot, arrivals.now);
     if let Some(after) = request.after_sequence.as_ref()
         && arrivals.now.is_some()
