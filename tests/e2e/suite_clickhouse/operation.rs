@@ -254,3 +254,28 @@ fn a_data_directory_from_a_backup_is_refused_until_it_starts_as_a_new_collector(
     store("order third");
     found(&fleet.start("b"), "order", 3);
 }
+
+#[test]
+fn a_restart_with_a_smaller_memory_budget_stores_every_acknowledged_sample() {
+    let mut fleet = Fleet::for_one_server();
+    let process = fleet.start("a");
+    fleet.clickhouse.nodes[0].kill();
+    let time = crate::calls::now_ns().to_string();
+    for first in (0..60_000).step_by(2_000) {
+        let points = Vec::from_iter((first..first + 2_000).map(|id| {
+            let attributes = serde_json::json!([{ "key": "id", "value": { "stringValue": format!("{id:0>200}") } }]);
+            serde_json::json!({ "timeUnixNano": time, "asInt": "1", "attributes": attributes })
+        }));
+        let metrics = serde_json::json!([{ "name": "visitors", "gauge": { "dataPoints": points } }]);
+        let request = serde_json::json!({ "resourceMetrics": [{ "scopeMetrics": [{ "metrics": metrics }] }] });
+        send_json(&process, "/v1/metrics", &request);
+    }
+    process.kill().unwrap();
+    fleet.clickhouse.nodes[0].run().unwrap();
+    let _process = start_ready(&ProcessPlan { more_yaml: "memory: { budget: 64MiB }\n".to_owned(), ..fleet.plan("a") });
+    eventually("each sample is stored once", || {
+        let count =
+            fleet.clickhouse.nodes[0].sql("SELECT count() FROM outrigger.metrics WHERE MetricName = 'visitors'");
+        count.map_err(|error| error.to_string()).and_then(|count| if count == "60000" { Ok(()) } else { Err(count) })
+    });
+}
