@@ -35,7 +35,7 @@ const text = texts({
       `Matches per window: about ${during} during the incident, ${before} before.`,
     now: (value: string) => `Current value: ${value}.`,
     nowSeveral: (least: string, most: string, series: string) =>
-      `Current values: ${least} to ${most} in ${series} series. Each series has its own alert, up to ten at a time.`,
+      `Current values: ${least} to ${most} in ${series} series. Each series has its own alert, up to 1,000 at a time.`,
     nowNone: 'The query has no value at the moment.',
     sentTo: 'Notifications go to',
     nowhere:
@@ -62,7 +62,7 @@ const text = texts({
     rates: (during: string, before: string) => `구간당 건수: 인시던트 중 약 ${during}건, 이전 약 ${before}건.`,
     now: (value: string) => `현재 값: ${value}.`,
     nowSeveral: (least: string, most: string, series: string) =>
-      `현재 값: 시계열 ${series}개에서 ${least} ~ ${most}. 알림은 시계열마다 발생하며, 동시에 최대 10건입니다.`,
+      `현재 값: 시계열 ${series}개에서 ${least} ~ ${most}. 알림은 시계열마다 발생하며, 동시에 최대 1,000건입니다.`,
     nowNone: '현재 이 쿼리에는 값이 없습니다.',
     sentTo: '알림 수신처:',
     nowhere: '알림을 보낼 채팅, 웹훅, Alertmanager가 설정되어 있지 않아 알림 페이지에만 표시됩니다.',

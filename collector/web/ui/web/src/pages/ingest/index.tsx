@@ -46,7 +46,7 @@ const text = texts({
     flight: 'In flight',
     retries: 'Retried',
     protocols: 'Received by protocol',
-    protocolNames: { file: 'log files', scrape: 'scraping' } as Record<string, string>,
+    protocolNames: { file: 'log files', scrape: 'scraping', rule: 'recording rules' } as Record<string, string>,
     signals: { logs: 'log records', spans: 'spans', traces: 'spans', metrics: 'metric points' } as Record<
       string,
       string
@@ -92,7 +92,7 @@ const text = texts({
     flight: '처리 중',
     retries: '재전송',
     protocols: '프로토콜별 수신',
-    protocolNames: { file: '로그 파일', scrape: '스크레이핑' } as Record<string, string>,
+    protocolNames: { file: '로그 파일', scrape: '스크레이핑', rule: '레코딩 규칙' } as Record<string, string>,
     signals: { logs: '로그 레코드', spans: '스팬', traces: '스팬', metrics: '메트릭 포인트' } as Record<string, string>,
     refused: '거부된 요청',
     refusedWhy: '데이터는 클라이언트에 남아 있음',
