@@ -152,6 +152,24 @@ pub fn shown_value(text: &str) -> Cow<'_, str> {
     }
 }
 
+/// True for a value that may be a password, such as `hunter2`. An address, a path, a number with its unit and a boolean are none.
+pub(crate) fn may_be_password(text: &str) -> bool {
+    const BYTES_MIN: usize = 4;
+    // As in `h30m` and `MiB`.
+    const SHORT_UNIT_BYTES_MAX: usize = 4;
+    let unit = text.trim_start_matches(|sign: char| sign.is_ascii_digit());
+    let is_short_quantity = unit.len() < text.len() && unit.len() <= SHORT_UNIT_BYTES_MAX;
+    let is_known = ["true", "false", "localhost"].iter().any(|word| text.eq_ignore_ascii_case(word));
+    let is_number = is_short_quantity || is_quantity(text) || text.parse::<f64>().is_ok();
+    text.len() >= BYTES_MIN && !is_known && !is_number && !text.contains(['.', ':', '/'])
+}
+
+/// Like [`shown_value`], for a value that was refused and so may belong to another key.
+pub fn shown_refused(text: &str) -> Cow<'_, str> {
+    let shown = shown_value(text);
+    if shown == text && may_be_password(text) { Cow::Borrowed("…") } else { shown }
+}
+
 /// True for a number and a unit, such as `10 seconds`.
 fn is_quantity(text: &str) -> bool {
     let Some((number, unit)) = text.split_once(' ') else { return false };

@@ -80,16 +80,16 @@ collector:
             "outrigger.yaml:1:11: data_dir: ",
             "outrigger.yaml:2:11: memory.budget: 1MiB is too small; allowed: at least 64MiB",
             "outrigger.yaml:3:1: colector: unknown key (did you mean `collector`?); allowed: cache, collector, ",
-            "outrigger.yaml:4:28: telemetry.log.level: \"loud\" is not one of the allowed values; allowed: error, warn, info",
+            "outrigger.yaml:4:28: telemetry.log.level: \"…\" is not one of the allowed values; allowed: error, warn, info",
             "outrigger.yaml:6:3: security.token_file: cannot read /does/not/exist: ",
-            "outrigger.yaml:7:21: security.allowed_origins[0]: \"grafana\" is not a valid origin; allowed: https://host",
+            "outrigger.yaml:7:21: security.allowed_origins[0]: \"…\" is not a valid origin; allowed: https://host",
             "outrigger.yaml:10:21: collector.otlp.grpc.listen: \"localhost\" has no port; allowed: host:port",
             "outrigger.yaml:11:19: collector.otlp.request_size: \"64Mb\" is not a size",
             "outrigger.yaml:12:5: collector.otlp.request_size: ",
             "outrigger.yaml:13:19: collector.http.listen: the environment variable WEB is not set",
             "outrigger.yaml:14:31: collector.wal.budget: 100MiB is less than four segments of 64MiB (with collector.wal.segment_size on line 14)",
             "outrigger.yaml:15:21: collector.query.timeout: \"30\" has no unit",
-            "outrigger.yaml:15:38: collector.query.concurrency: \"many\" is not a whole number",
+            "outrigger.yaml:15:38: collector.query.concurrency: \"…\" is not a whole number",
         ],
     );
 }
@@ -127,7 +127,7 @@ fn halves_of_pairs_are_refused() {
         &[
             "outrigger.yaml:2:3: security.client_certificates: client certificates are not requested",
             "outrigger.yaml:2:27: security.client_certificates[0].subject: \"cn:…\" is not a valid subject; allowed: dns:NAME",
-            "outrigger.yaml:2:72: security.client_certificates[0].tenants[0]: \"Shop\" is not a valid tenant name",
+            "outrigger.yaml:2:72: security.client_certificates[0].tenants[0]: \"…\" is not a valid tenant name",
         ],
     );
     check(
@@ -168,7 +168,7 @@ collector:
             "outrigger.yaml:7:15: collector.quotas.tenants.bank.burst_bytes: a burst has no effect without a rate; allowed: together with bytes_per_second",
             "outrigger.yaml:7:54: collector.quotas.tenants.bank.records_per_second: 0 is out of range; allowed: a whole number of at least 1",
             "outrigger.yaml:8:15: collector.quotas.tenants.mill.burst_records: a burst has no effect without a rate",
-            "outrigger.yaml:8:51: collector.quotas.tenants.mill.bytes_per_second: \"fast\" is not a size",
+            "outrigger.yaml:8:51: collector.quotas.tenants.mill.bytes_per_second: \"…\" is not a size",
         ],
     );
 }

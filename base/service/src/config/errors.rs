@@ -1,7 +1,7 @@
 //! All errors of a file, in file order.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use basics::ErrorClass;
@@ -41,11 +41,19 @@ pub struct ValidationErrors {
     unlisted: usize,
     /// Texts that no message may repeat, and what is shown instead. The size of the file limits them.
     hidden: BTreeMap<String, String>,
+    /// Values that may be passwords under the wrong key. Messages may have the same words, so only their quotations are hidden.
+    words: BTreeSet<String>,
 }
 
 impl ValidationErrors {
     pub(crate) fn new(file: &str) -> ValidationErrors {
-        ValidationErrors { file: file.to_owned(), listed: Vec::new(), unlisted: 0, hidden: BTreeMap::new() }
+        ValidationErrors {
+            file: file.to_owned(),
+            listed: Vec::new(),
+            unlisted: 0,
+            hidden: BTreeMap::new(),
+            words: BTreeSet::new(),
+        }
     }
 
     pub(crate) fn from_file(file: &str, message: impl Into<String>, allowed: impl Into<String>) -> ValidationErrors {
@@ -81,6 +89,11 @@ impl ValidationErrors {
         }
     }
 
+    /// Keeps all later messages from quoting this value.
+    pub(crate) fn hide_word(&mut self, word: &str) {
+        self.words.insert(format!("{word:?}"));
+    }
+
     /// What messages show instead of a hidden text.
     pub(crate) fn shown_for(&self, text: &str) -> Option<&str> {
         self.hidden.get(text).map(String::as_str)
@@ -94,6 +107,12 @@ impl ValidationErrors {
         for (secret, shown) in hidden {
             // Messages quote values, and quoting escapes some characters.
             message = message.replace(&format!("{secret:?}"), &format!("{shown:?}")).replace(secret, shown);
+        }
+        // A misspelling of an allowed word is no password, and neither is a name that two entries have.
+        if !message.contains("did you mean") && !message.contains(" twice") {
+            for quoted in &self.words {
+                message = message.replace(quoted, "\"…\"");
+            }
         }
         shown_within(&message).into_owned()
     }

@@ -345,7 +345,7 @@ fn a_pair_is_not_blamed_when_one_of_it_is_invalid_already() {
 fn a_broken_entry_of_a_list_does_not_hide_the_errors_elsewhere() {
     check(
         "rules:\n  - name: a\n    levels: [info, loud]\n  - levels: [info]\n  - name: c\n    levels: [warn]\nwal:\n  segment_size: 3GiB\n",
-        "3:20: rules[0].levels[1]: \"loud\" is not one of the allowed values; allowed: error, warn, info\n\
+        "3:20: rules[0].levels[1]: \"…\" is not one of the allowed values; allowed: error, warn, info\n\
          4:5: rules[1].name: the key is missing; allowed: a string\n\
          8:3: wal.segment_size: the budget holds no two segments; allowed: at least 2 * wal.segment_size",
     );
@@ -405,4 +405,17 @@ fn a_file_that_may_not_be_read_is_reported_with_the_user_of_the_process() {
     let text = super::check::explained(&std::io::ErrorKind::PermissionDenied.into());
     let user = rustix::process::geteuid().as_raw();
     assert!(text.contains(&format!(" for user {user} ")) && text.contains("0700"), "{text}");
+}
+
+#[test]
+fn a_word_that_may_be_a_password_is_not_quoted() {
+    check(
+        "log_level: opensesame\n",
+        "1:12: log_level: \"…\" is not one of the allowed values; allowed: error, warn, info",
+    );
+    check("http:\n  compress: hunter2\n", "2:13: http.compress: \"…\" is not a boolean; allowed: true, false");
+    check(
+        "http:\n  idle: 4everyoung\n",
+        "2:9: http.idle: \"…\" is not valid; allowed: a duration such as 500ms, 10s, 5m, 1h, 30d from 1s to 1h",
+    );
 }

@@ -11,7 +11,7 @@ use super::environment::{substitute, variables_in};
 use super::errors::{Location, ValidationErrors};
 use super::{Lookup, schema};
 use crate::limits::{CONFIG_DEPTH_MAX, CONFIG_NODES_MAX};
-use crate::secret::{shown_file, shown_value};
+use crate::secret::{may_be_password, shown_file, shown_value};
 
 /// How the keys end that name the file of a secret. People write the secret itself there by mistake.
 const SECRET_FILE_KEYS: [&str; 5] = ["token_file", "password_file", "secret_file", "key_file", "url_file"];
@@ -147,6 +147,11 @@ impl TreeReader<'_> {
         // Errors about the content of a file name it, and its path may have spaces.
         if shown != value && (written != value || !Path::new(value).exists()) {
             self.errors.hide(value, &shown);
+        } else if may_be_password(value) && value.starts_with(|sign: char| sign.is_ascii_digit()) {
+            // The error about a size or a duration would quote the rest of it as a unit.
+            self.errors.hide(value, "…");
+        } else if may_be_password(value) {
+            self.errors.hide_word(value);
         }
     }
 

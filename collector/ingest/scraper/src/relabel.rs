@@ -76,7 +76,7 @@ impl Rule {
         let Some((_, action, needs_target)) = ACTIONS.into_iter().find(|(known, ..)| *known == name) else {
             let known = ACTIONS.map(|(name, ..)| name).join(", ");
             return Err(
-                node.error(format!("unknown action {:?}; allowed: {known}", service::secret::shown_value(&name)))
+                node.error(format!("unknown action {:?}; allowed: {known}", service::secret::shown_refused(&name)))
             );
         };
         let target = text_or(given, "target_label", "")?.to_owned();

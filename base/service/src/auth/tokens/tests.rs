@@ -212,7 +212,7 @@ fn errors_have_a_place_and_what_is_allowed() {
         &format!(
             "  - name: a\n    hashes: [sha256:12]\n    scopes: [ingest, write]\n    tenants: [ACME]\n  - hashes: [{hash}]\n    scopes: [query]\n"
         ),
-        "4:22: tokens[0].scopes[1]: \"write\" is not one of the allowed values; allowed: ingest, query, edit, queue, \
+        "4:22: tokens[0].scopes[1]: \"…\" is not one of the allowed values; allowed: ingest, query, edit, queue, \
          cache, alerts, admin\n\
          6:5: tokens[1].name: the key is missing; allowed: a non-empty string",
     );

@@ -50,7 +50,7 @@ fn every_key_can_be_set() {
 fn errors_say_where_they_are_and_what_is_allowed() {
     check(
         "telemetry:\n  log: {level: verbose}\n",
-        "o.yaml:2:16: telemetry.log.level: \"verbose\" is not one of the allowed values; allowed: error, warn, info, debug, trace",
+        "o.yaml:2:16: telemetry.log.level: \"…\" is not one of the allowed values; allowed: error, warn, info, debug, trace",
     );
     for endpoint in
         ["localhost:4317", "http://host", "http://host:4318/v1/logs", "grpc://host:4317", "http://user@host:1"]

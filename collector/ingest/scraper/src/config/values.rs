@@ -2,7 +2,7 @@
 
 use crate::limits::INTERVAL_MIN;
 use basics::quantity;
-use service::secret::shown_value;
+use service::secret::shown_refused;
 use std::time::Duration;
 use yaml::{LocatedError, Node};
 
@@ -10,7 +10,7 @@ use yaml::{LocatedError, Node};
 pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
     let duration = quantity::parse_strict_duration(text).ok().filter(|duration| *duration >= INTERVAL_MIN);
     duration.ok_or_else(|| {
-        format!("{:?} is not a duration of at least {INTERVAL_MIN:?}, such as 15s or 1m", shown_value(text))
+        format!("{:?} is not a duration of at least {INTERVAL_MIN:?}, such as 15s or 1m", shown_refused(text))
     })
 }
 
