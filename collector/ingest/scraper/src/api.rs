@@ -73,10 +73,10 @@ struct TargetList<'a> {
 struct ActiveTarget<'a> {
     /// The name of the job.
     scrape_pool: &'a str,
-    /// Without the values of parameters, unless a label has them too.
+    /// Without the parts of the path and the values of parameters that may be secrets.
     scrape_url: &'a str,
     /// The labels that its series get.
-    labels: &'a Labels,
+    labels: Labels,
     /// The labels before relabelling.
     #[schemars(with = "Labels")]
     discovered_labels: &'a RawValue,
@@ -161,7 +161,7 @@ fn shown(ListedTarget { target, state }: &ListedTarget) -> ActiveTarget<'_> {
     ActiveTarget {
         scrape_pool: &target.job.name,
         scrape_url: &target.shown_url,
-        labels: &target.labels,
+        labels: target.shown_labels(),
         discovered_labels: &target.discovered,
         health: last.as_ref().map_or("unknown", |last| if last.is_up { "up" } else { "down" }),
         last_scrape: last.as_ref().map(|last| Time::new(last.time)),

@@ -1,7 +1,7 @@
 //! Hides the secrets that the URL of a target may hold: user and password, and the values of parameters.
 //!
 //! Labels identify series, so they lose only user, password and parameters that are named like a secret. The list of targets and
-//! errors hide every parameter that the labels do not show anyway.
+//! errors show only the parameters and the parts of a path that are known to be harmless.
 
 use crate::Labels;
 
@@ -13,6 +13,71 @@ const SECRET_STEMS: [&str; 9] =
     ["token", "secret", "passw", "credential", "signature", "apikey", "accesskey", "authorization", "community"];
 /// So is one that has one of these as a word.
 const SECRET_WORDS: [&str; 9] = ["key", "pass", "pw", "pwd", "sig", "jwt", "auth", "bearer", "session"];
+
+/// The parameters by which exporters are told what to probe. The list shows them if a label has the same value.
+const PROBE_PARAMETERS: [&str; 12] = [
+    "target",
+    "module",
+    "auth",
+    "address",
+    "host",
+    "hostname",
+    "instance",
+    "server",
+    "url",
+    "node",
+    "service",
+    "namespace",
+];
+/// The words of the paths that exporters have.
+const PATH_WORDS: [&str; 44] = [
+    "actuator",
+    "admin",
+    "agent",
+    "bucket",
+    "cadvisor",
+    "cluster",
+    "debug",
+    "detailed",
+    "export",
+    "federate",
+    "fleet",
+    "health",
+    "internal",
+    "ipmi",
+    "json",
+    "manage",
+    "management",
+    "metric",
+    "metrics",
+    "minio",
+    "monitoring",
+    "namespaces",
+    "node",
+    "nodes",
+    "object",
+    "observe",
+    "openmetrics",
+    "pods",
+    "private",
+    "probe",
+    "probes",
+    "prom",
+    "prometheus",
+    "proxy",
+    "redis",
+    "resource",
+    "scrape",
+    "services",
+    "slis",
+    "snmp",
+    "stats",
+    "status",
+    "system",
+    "vars",
+];
+/// A shorter word of a path, such as `api` or `v1`, is no secret.
+const PATH_SECRET_BYTES_MIN: usize = 4;
 
 /// Which values of a query are hidden.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -26,6 +91,35 @@ pub(crate) fn is_secret_name(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
     has_secret_stem(&name)
         || name.split(|letter: char| !letter.is_ascii_alphabetic()).any(|word| SECRET_WORDS.contains(&word))
+}
+
+/// Whether a parameter names what an exporter probes.
+pub(crate) fn is_probe_parameter(name: &str) -> bool {
+    PROBE_PARAMETERS.contains(&name)
+}
+
+/// The segments of a path that may be secrets: all but the usual words, and the names that the proxy of Kubernetes takes.
+pub(crate) fn unknown_segments(path: &str) -> Vec<&str> {
+    let path = path.split_once('?').map_or(path, |(path, _)| path);
+    let mut unknown = Vec::new();
+    let mut previous = "";
+    for segment in path.split('/') {
+        let is_object = path.starts_with("/api/v1/") && ["nodes", "namespaces", "pods", "services"].contains(&previous);
+        let mut words = segment.split(['-', '_', '.']).filter(|word| !word.is_empty() && !PATH_WORDS.contains(word));
+        let is_usual = words.next().is_none_or(|word| word.len() < PATH_SECRET_BYTES_MIN) && words.next().is_none();
+        if !is_usual && !is_object {
+            unknown.push(segment);
+        }
+        previous = segment;
+    }
+    unknown
+}
+
+/// Hides these segments in a text that is or holds a path.
+pub(crate) fn hide_segments(text: &str, segments: &[&str]) -> String {
+    let (path, query) = text.split_at(text.find('?').unwrap_or(text.len()));
+    let shown = path.split('/').map(|segment| if segments.contains(&segment) { HIDDEN } else { segment });
+    shown.collect::<Vec<_>>().join("/") + query
 }
 
 /// Whether a name leaves no doubt.

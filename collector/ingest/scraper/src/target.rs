@@ -3,7 +3,9 @@
 use crate::Labels;
 use crate::config::{JobSettings, parse_duration};
 use crate::relabel::relabel;
-use crate::secrets::{HIDDEN, Hide, hide_in_address, hide_in_labels, is_secret_name};
+use crate::secrets::{
+    HIDDEN, Hide, hide_in_address, hide_in_labels, hide_segments, is_probe_parameter, is_secret_name, unknown_segments,
+};
 use basics::Timestamp;
 use discovery::{ENDED_LABEL, ENDING_LABEL};
 use parking_lot::Mutex;
@@ -35,6 +37,8 @@ pub(crate) struct Target {
     /// The labels that its series get, without secrets.
     pub(crate) labels: Labels,
     pub(crate) has_hidden_labels: bool,
+    /// The labels that the list shows otherwise, because they repeat a hidden part of the URL.
+    listed_labels: Labels,
     /// Only for requests, since it may hold secrets.
     pub(crate) url: Url,
     pub(crate) shown_url: String,
@@ -100,6 +104,8 @@ impl Target {
         let interval = duration(INTERVAL, job.interval)?;
         let timeout = duration(TIMEOUT, job.timeout)?;
         let address = labels.get("__address__").cloned().unwrap_or_default();
+        let paths = [&labels, &discovered].map(|labels| labels.get("__metrics_path__").cloned().unwrap_or_default());
+        let segments: Vec<&str> = paths.iter().flat_map(|path| unknown_segments(path)).collect();
         labels.entry("instance".to_owned()).or_insert(address);
         labels.retain(|name, _| !name.starts_with("__"));
 
@@ -111,13 +117,15 @@ impl Target {
             .filter(|(name, value)| is_hidden_parameter(&labels, name, value))
             .map(|(_, value)| &**value)
             .collect();
-        let discovered = to_raw_value(&shown_labels(discovered, &hidden)).expect("the names of labels are strings");
+        let discovered =
+            to_raw_value(&shown_labels(discovered, &hidden, &segments)).expect("the names of labels are strings");
         let mut target = Target {
             identity: 0,
             stage,
             job,
             discovered,
             shown_url: shown_url(&url, &hidden),
+            listed_labels: listed_labels(&labels, &hidden, &segments),
             labels,
             has_hidden_labels,
             url,
@@ -134,6 +142,13 @@ impl Target {
         target.labels.insert(name.to_owned(), value);
         target.identity = target.compute_identity();
         target
+    }
+
+    /// Its labels, as the list of targets shows them.
+    pub(crate) fn shown_labels(&self) -> Labels {
+        let mut labels = self.labels.clone();
+        labels.extend(self.listed_labels.clone());
+        labels
     }
 
     fn compute_identity(&self) -> u128 {
@@ -164,15 +179,29 @@ fn take_stage(discovered: &mut Labels) -> Stage {
     }
 }
 
-/// Whether a URL parameter is named like a secret, or no label shows its value.
+/// Whether a URL parameter may be a secret. One that names what is probed is none, if a label has its value too.
 fn is_hidden_parameter(labels: &Labels, name: &str, value: &str) -> bool {
-    is_secret_name(name) || !labels.values().any(|shown| *shown == hide_in_address(value, Hide::NamedLikeSecrets))
+    let is_label = labels.values().any(|shown| *shown == hide_in_address(value, Hide::NamedLikeSecrets));
+    is_secret_name(name) || !is_probe_parameter(name) || !is_label
+}
+
+/// The labels that repeat a `hidden` parameter or a hidden segment of the path, without these.
+fn listed_labels(labels: &Labels, hidden: &[&str], segments: &[&str]) -> Labels {
+    let mut listed = Labels::new();
+    for (name, value) in labels.iter().filter(|(name, _)| !["job", "auth"].contains(&name.as_str())) {
+        let shown = if hidden.contains(&value.as_str()) { HIDDEN.to_owned() } else { hide_segments(value, segments) };
+        if shown != *value {
+            listed.insert(name.clone(), shown);
+        }
+    }
+    listed
 }
 
 /// A URL without the `hidden` values of its parameters.
 fn shown_url(url: &Url, hidden: &[&str]) -> String {
     // A query that was written into `metrics_path` is sent as a part of the path.
-    let path = hide_in_address(&url.path().replace("%3F", "?"), Hide::All);
+    let path = url.path().replace("%3F", "?");
+    let path = hide_in_address(&hide_segments(&path, &unknown_segments(&path)), Hide::All);
     let mut shown = format!("{}{path}", url.origin().ascii_serialization());
     for (index, (name, value)) in url.query_pairs().enumerate() {
         let value =
@@ -183,8 +212,8 @@ fn shown_url(url: &Url, hidden: &[&str]) -> String {
     shown
 }
 
-/// Masks the secrets in discovered labels: parameters, and the `hidden` values that rules have copied into parameters.
-fn shown_labels(mut discovered: Labels, hidden: &[&str]) -> Labels {
+/// Masks the secrets in discovered labels: parameters, and the values that rules have copied into parameters or into the path.
+fn shown_labels(mut discovered: Labels, hidden: &[&str], segments: &[&str]) -> Labels {
     for (name, value) in &mut discovered {
         // In Kubernetes only annotations hold free text. An image such as `nginx:1@sha256:…` is no address with a password.
         let is_plain = name.starts_with(KUBERNETES) && !name.contains("_annotation_");
@@ -194,7 +223,7 @@ fn shown_labels(mut discovered: Labels, hidden: &[&str]) -> Labels {
         if is_secret || (name != "__address__" && hidden.contains(&value.as_str())) {
             HIDDEN.clone_into(value);
         } else if !is_plain {
-            *value = hide_in_address(value, Hide::All);
+            *value = hide_in_address(&hide_segments(value, segments), Hide::All);
         }
     }
     discovered

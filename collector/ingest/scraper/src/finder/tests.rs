@@ -104,3 +104,21 @@ async fn a_job_keeps_its_targets_until_its_new_source_has_answered() {
     folder.write("prometheus.yml", FROM_FILE);
     assert_eq!(folder.changes(), Some((Vec::new(), 0)));
 }
+
+#[test]
+fn the_list_shows_no_secret_of_a_path_or_of_a_parameter_that_is_a_label() {
+    let job = "
+scrape_configs:
+- job_name: a
+  metrics_path: /api/quokka/metrics
+  params: {site: [wombat], module: [icmp]}
+  static_configs: [{targets: ['a:1']}]
+  relabel_configs:
+  - {regex: __param_(.+), action: labelmap}
+  - {source_labels: [__metrics_path__], target_label: path}";
+    let target = Folder::new(job).finder.changes().unwrap().targets.remove(0);
+    assert_eq!(target.shown_url, "http://a:1/api/<secret>/metrics?module=icmp&site=<secret>");
+    let listed = format!("{:?} {}", target.shown_labels(), target.discovered);
+    assert!(!listed.contains("quokka") && !listed.contains("wombat") && listed.contains("icmp"), "{listed}");
+    assert_eq!(target.url.as_str(), "http://a:1/api/quokka/metrics?module=icmp&site=wombat");
+}

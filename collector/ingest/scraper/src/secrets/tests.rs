@@ -30,3 +30,17 @@ fn a_label_that_only_equals_a_parameter_stays() {
     let shown = pairs.map(|(name, _)| labels[name].as_str());
     assert_eq!(shown, ["orders", "orders", "public_v2", HIDDEN, HIDDEN]);
 }
+
+#[test]
+fn the_usual_paths_of_exporters_hold_no_secret() {
+    for path in [
+        "/metrics",
+        "/actuator/prometheus",
+        "/q/metrics",
+        "/_status/vars",
+        "/api/v1/nodes/web-7/proxy/metrics/cadvisor",
+    ] {
+        assert_eq!(unknown_segments(path), [""; 0], "{path}");
+    }
+    assert_eq!(unknown_segments("/metrics-hunter2/a1-b2-c3/metrics?x=y"), ["metrics-hunter2", "a1-b2-c3"]);
+}
