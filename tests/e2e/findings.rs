@@ -19,14 +19,20 @@ fn run(script: &str, prepare: impl FnOnce(&mut Command) -> &mut Command) -> Stri
 
 /// Replays the labelled incidents into a process of this plan, with more options of replay.py. Returns what that has printed.
 pub(crate) fn replay_incidents(plan: ProcessPlan, options: &[&str]) -> String {
-    let token = new_token("replay", "ingest,query", &["default", "*"]);
+    let token = new_token("replay", "ingest,query,admin", &["default", "*"]);
     let token_file = plan.work_dir.join("tokens.yaml");
     write_tokens(&token_file, &[&token]);
     let more_yaml = format!("security: {{ token_file: \"{}\" }}\n", token_file.display());
     let process = start_ready(&ProcessPlan { more_yaml, ..plan });
     let data = std::env::var("OUTRIGGER_LABELLED_INCIDENTS").expect("`cargo xtask test` names the data");
     let args = [data, format!("http://{}", process.otlp_http), format!("http://{}", process.web)];
-    run("replay.py", |command| command.args(args).args(options).env("OUTRIGGER_TOKEN", &token.secret))
+    let printed = run("replay.py", |command| command.args(args).args(options).env("OUTRIGGER_TOKEN", &token.secret));
+    // These real logs name tokens, passwords and cookies, and hold none.
+    let bearer = format!("Bearer {}", token.secret);
+    let mut connection = testkit::http_client::HttpConnection::connect(process.web, testkit::DEADLINE).unwrap();
+    let metrics = connection.request("GET", "/metrics", &[("authorization", &bearer)], &[]).unwrap().text();
+    assert!(metrics.contains("outrigger_") && !metrics.contains("outrigger_masked_values_total{"), "{metrics}");
+    printed
 }
 
 #[test]

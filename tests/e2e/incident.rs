@@ -112,7 +112,7 @@ impl Shop {
         let of_logs =
             |logs: Value| json!({ "resourceLogs": [{ "resource": resource, "scopeLogs": [{ "logRecords": logs }] }] });
         send_as_another_tenant(dir.path(), &of_logs(json!([record("othertenant")])));
-        let mut process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
+        let mut process = OutriggerProcess::start_accepting(&storing_secrets(dir.path()), DEADLINE).unwrap();
         process.wait_replayed(DEADLINE).unwrap();
         for (path, body) in [
             ("/v1/traces", json!({ "resourceSpans": [{ "resource": resource, "scopeSpans": [{ "spans": spans }] }] })),
@@ -382,7 +382,7 @@ fn a_value_is_followed_from_every_place_where_its_field_is_masked() {
 #[test]
 fn a_secret_that_a_preset_has_found_is_masked_wherever_else_it_occurs() {
     let dir = tempfile::tempdir().unwrap();
-    let mut process = start_ready(&ProcessPlan::in_dir(dir.path()));
+    let mut process = start_ready(&storing_secrets(dir.path()));
     let time = (SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_nanos() - 60_000_000_000).to_string();
     let long = "k9".repeat(150);
     let secrets = ["hunter2", "opensesame", "dbw0rd!x", "mF9B5f41JqM", "s3ss10nid77", &long];
@@ -412,6 +412,11 @@ fn a_secret_that_a_preset_has_found_is_masked_wherever_else_it_occurs() {
     let leaked: Vec<&str> = secrets.into_iter().filter(|secret| archive.contains(&secret[..7])).collect();
     assert!(leaked.is_empty(), "{leaked:?}");
     assert!(archive.contains(&lines[4]), "short words are not followed: {archive}");
+}
+
+/// A collector that stores credentials, so that the incident file has to mask them.
+fn storing_secrets(dir: &Path) -> ProcessPlan {
+    ProcessPlan { collector_yaml: "  mask: { credentials: false }\n".to_owned(), ..ProcessPlan::in_dir(dir) }
 }
 
 fn sample() -> std::path::PathBuf {

@@ -1,6 +1,7 @@
 //! Secrets that are sent by every protocol and coding are in no file, no forwarded request and no line of the log.
 
 use crate::endings::balanced;
+use crate::ways_in::{TRACE, found, now, start, syslog_addresses};
 use basics::Timestamp;
 use codecs::deflate::deflate;
 use codecs::inflate::{Coding, unsnap};
@@ -9,15 +10,15 @@ use model::Telemetry;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, BufReader, Read, Write};
-use std::net::{SocketAddr, TcpListener};
+use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::path::Path;
 use std::process::Command;
 use std::sync::{Arc, Mutex};
 use std::time::{SystemTime, UNIX_EPOCH};
-use testkit::DEADLINE;
 use testkit::api_client::search_all;
 use testkit::http_client::{HttpConnection, get};
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
+use testkit::{DEADLINE, eventually};
 use tests::environment::require_program;
 
 const RULES: &str = r#"  mask:
@@ -331,8 +332,64 @@ fn check_reports_each_error_in_the_rules_with_its_place() {
     }
 }
 
+#[test]
+fn credentials_are_masked_on_every_way_in_unless_that_is_turned_off() {
+    for mask in ["{}", "{ presets: [card_numbers] }", "{ credentials: false }"] {
+        let dir = tempfile::tempdir().unwrap();
+        let syslog = "syslog: [{ listen: '127.0.0.1:0', protocol: tcp }]";
+        let process = start(dir.path(), &format!("mask: {mask}\n  {syslog}"));
+        let line = "paid /login?password=hunter2 time_to_first_token=1532 NoCredentials: Unable to locate";
+        let nanos = now().0;
+        let attributes = [attribute("authorization", "Bearer hunter2")];
+        let record = json!({ "body": { "stringValue": line }, "attributes": attributes });
+        let span = json!({ "traceId": TRACE, "id": "1".repeat(16), "name": "pay", "timestamp": nanos / 1_000, "tags": { "db.password": "hunter2" } });
+        for (path, body) in [
+            ("/v1/logs", json!({ "resourceLogs": [{ "scopeLogs": [{ "logRecords": [record] }] }] })),
+            (
+                "/loki/api/v1/push",
+                json!({ "streams": [{ "stream": { "app": "shop" }, "values": [[nanos.to_string(), line]] }] }),
+            ),
+            ("/shop/_doc", json!({ "message": line })),
+            ("/api/v2/spans", json!([span])),
+        ] {
+            let body = body.to_string().into_bytes();
+            let content_type = "application/json";
+            send(
+                &process,
+                &SentRequest { path: path.into(), content_type, coding: Coding::Gzip, body, secret: String::new() },
+            );
+        }
+        writeln!(TcpStream::connect(syslog_addresses(&process)[0]).unwrap(), "<14>1 - web shop - - - {line}").unwrap();
+        let file = dir.path().join("shop.log");
+        std::fs::write(&file, format!("{line}\n")).unwrap();
+        let sent = Command::new(binary_path()).arg("send").arg(file).args(["--url", &process.web.to_string()]).output();
+        assert!(sent.unwrap().status.success());
+
+        let mut stored: Vec<String> = found(&process, "paid", 5).iter().map(Value::to_string).collect();
+        assert!(
+            stored.iter().all(|record| record.contains(" time_to_first_token=1532 NoCredentials: Unable to locate"))
+        );
+        stored.push(eventually("the span is stored", || {
+            let trace = get(process.web, &format!("/api/v1/traces/{TRACE}"), DEADLINE).unwrap().text();
+            trace.contains("db.password").then_some(trace)
+        }));
+        for text in stored {
+            assert_eq!(text.contains("hunter2"), mask.contains("false"), "{mask}: {text}");
+        }
+    }
+}
+
 mod suite_sdks {
     use super::*;
+
+    #[test]
+    fn by_default_no_credential_is_written_or_forwarded() {
+        let mut found = leaks("", |_| {});
+        // The requests of logs and spans also have their secret in a sentence, and all have a card number.
+        let metrics: Vec<String> = requests().into_iter().skip(18).take(9).map(|request| request.secret).collect();
+        found.retain(|_, secrets| metrics.iter().any(|secret| secrets.contains(secret)));
+        assert_eq!(found, BTreeMap::new());
+    }
 
     #[test]
     fn no_secret_is_written_or_forwarded() {
@@ -371,8 +428,8 @@ mod suite_sdks {
     }
 
     #[test]
-    fn without_rules_the_same_search_finds_the_secrets() {
-        let found = leaks("", |_| {});
+    fn without_masking_the_same_search_finds_the_secrets() {
+        let found = leaks("  mask: { credentials: false }\n", |_| {});
         let count = |location: &str| found.get(location).map_or(0, BTreeSet::len);
         assert_eq!([count("wal"), count("forward"), count("forwarded")], [31; 3], "{found:?}");
         assert!(count("logs") >= 9 && count("spans") >= 9 && count("metrics") >= 9, "{found:?}");

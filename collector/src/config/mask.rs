@@ -12,10 +12,13 @@ use std::hash::RandomState;
 const KEY: &str = "collector.mask";
 
 /// Rules that mask secrets and drop records before anything is stored or forwarded.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct MaskConfig {
-    /// Built-in rules for all tenants, each counted under its own name.
+    /// Masks what is surely a credential: authorization and cookie headers, passwords, private keys, and tokens of known formats.
+    /// Presets and rules add to it.
+    pub credentials: bool,
+    /// Further built-in rules for all tenants, each counted under its own name.
     pub presets: Vec<MaskPreset>,
     /// Custom rules. Matches are replaced by `[masked]`.
     #[schemars(length(max = 64))]
@@ -25,6 +28,18 @@ pub struct MaskConfig {
     /// Rules that drop whole records, after those of `collector.ingestion_rules`. Dropped records are still acknowledged to the sender.
     #[schemars(length(max = 64))]
     pub drop: Vec<DropRuleConfig>,
+}
+
+impl Default for MaskConfig {
+    fn default() -> MaskConfig {
+        MaskConfig {
+            credentials: true,
+            presets: Vec::new(),
+            rules: Vec::new(),
+            except: MaskExceptionsConfig::default(),
+            drop: Vec::new(),
+        }
+    }
 }
 
 /// A built-in rule.
@@ -153,15 +168,18 @@ impl MaskConfig {
     pub(super) fn settings(&self) -> Result<Option<MaskSettings>, InvalidMaskRule> {
         let presets =
             Preset::ALL.into_iter().filter(|preset| self.presets.iter().any(|candidate| candidate.preset() == *preset));
-        let presets = presets.map(|preset| {
-            named(preset.name(), &[], with_exceptions(MaskRule::new(&[preset], &[], &[]), &[&self.except]))
-        });
         let rules = self.rules.iter();
         let rules = rules.map(|rule| {
             named(&rule.name, &rule.tenants, with_exceptions(rule.compile(), &[&self.except, &rule.except]))
         });
-        let masks: Vec<_> = presets.chain(rules).collect::<Result<_, _>>()?;
+        let default = self.credentials.then(|| self.compile_preset(Preset::Credentials));
+        let masks = presets.map(|preset| self.compile_preset(preset)).chain(rules).chain(default);
+        let masks: Vec<_> = masks.collect::<Result<_, _>>()?;
         Ok((!masks.is_empty()).then(|| MaskSettings { masks, tag_key: RandomState::new() }))
+    }
+
+    fn compile_preset(&self, preset: Preset) -> Result<NamedRule, InvalidMaskRule> {
+        named(preset.name(), &[], with_exceptions(MaskRule::new(&[preset], &[], &[]), &[&self.except]))
     }
 }
 

@@ -21,6 +21,8 @@ pub enum RequestForm {
     Loki,
     /// The spans that a request of Zipkin's was translated into. The name of an event is the outer key of a JSON object.
     Zipkin,
+    /// The logs that syslog messages were translated into. Their `hostname`, `app` and `message` have become other fields.
+    Syslog,
 }
 
 /// The fields of a message, by number.
@@ -87,7 +89,9 @@ macro_rules! export_of {
 impl RequestForm {
     pub(crate) fn fields(self) -> Form {
         match self {
-            RequestForm::Otlp(Telemetry::Logs) | RequestForm::Loki => export_of!(Record(LOG_RECORD)),
+            RequestForm::Otlp(Telemetry::Logs) | RequestForm::Loki | RequestForm::Syslog => {
+                export_of!(Record(LOG_RECORD))
+            }
             RequestForm::Otlp(Telemetry::Spans) | RequestForm::Zipkin => export_of!(Record(SPAN)),
             RequestForm::Otlp(Telemetry::Metrics) => export_of!(Holds::Metric),
             RequestForm::RemoteWrite => WRITE_REQUEST,

@@ -42,6 +42,8 @@ pub fn mask(input: &[u8]) {
         left_out: &left_out,
         bytes_max: 300 * body.len() + 8_192,
         tagger: Some(&tag_secret),
+        suspects: None,
+        received: None,
     };
     let masked = mask_request(body, &job).expect("what was surveyed is masked");
     assert_eq!(masked.message.capacity(), job.bytes_max, "the output stays within what was reserved");

@@ -7,13 +7,13 @@ use crate::values::{SCHEMES, begins_pair};
 use memchr::memmem;
 
 /// What programs write to say whether there is a secret.
-const FLAGS: [&str; 8] = ["true", "false", "yes", "no", "null", "nil", "none", "undefined"];
+pub(crate) const FLAGS: [&str; 8] = ["true", "false", "yes", "no", "null", "nil", "none", "undefined"];
 
 /// What dpkg and PAM write after a name and a colon, as in `python3-jwt:all` and `passwd:chauthtok`.
 const QUALIFIERS: [&str; 5] = ["all", "amd64", "arm64", "i386", "chauthtok):"];
 
 /// Words that begin the reason of an error, and that no one would choose as a password.
-const REASONS: [&str; 37] = [
+pub(crate) const REASONS: [&str; 37] = [
     "already",
     "bad",
     "broken",
@@ -105,8 +105,10 @@ const CHOSEN: [&str; 14] = [
     "credentials",
 ];
 
-/// Attributes of OpenTelemetry's conventions and of common libraries that describe a secret, and hold none.
-const CONVENTIONAL_KEYS: [&str; 5] = [
+/// Attributes of OpenTelemetry's conventions and of common libraries that only look like the child of a masked field.
+const CONVENTIONAL_KEYS: [&str; 7] = [
+    "user_agent",
+    "user_agent.original",
     "gen_ai.token.type",
     "aws.secretsmanager.secret.arn",
     "k8s.secret.name",
@@ -115,12 +117,13 @@ const CONVENTIONAL_KEYS: [&str; 5] = [
 ];
 
 /// After the name of a secret, these words say something about it.
-const DESCRIBING_WORDS: [&str; 16] = [
+const DESCRIBING_WORDS: [&str; 17] = [
     "consent",
     "count",
     "expiration",
     "expires",
     "expiry",
+    "kind",
     "length",
     "limit",
     "name",
@@ -132,6 +135,16 @@ const DESCRIBING_WORDS: [&str; 16] = [
     "ttl",
     "type",
     "usage",
+];
+
+/// After the name of a secret, these words name the secret itself.
+const CONTENT_WORDS: [&str; 12] =
+    ["key", "data", "value", "raw", "plain", "text", "hash", "old", "new", "current", "pass", "code"];
+
+/// The ends of the names of files and hosts.
+const NAME_ENDINGS: [&str; 30] = [
+    "c", "cc", "conf", "cpp", "cs", "csv", "go", "h", "html", "java", "js", "json", "kt", "log", "php", "py", "rb",
+    "rs", "sh", "ts", "txt", "xml", "yaml", "yml", "com", "io", "kr", "local", "net", "svc",
 ];
 
 /// The longest word that is taken for English. Generated tokens are longer, or have digits or capitals.
@@ -179,9 +192,24 @@ fn is_same_key_byte(left: &u8, right: u8) -> bool {
     *left == right || b"._".contains(left) && b"._".contains(&right)
 }
 
-/// True for a dotted path such as `llm.token.count.prompt`.
-pub(crate) fn has_describing_word(path: &[u8]) -> bool {
-    path.split(|byte| *byte == b'.').skip(1).any(|word| is_one_of(word, &DESCRIBING_WORDS))
+/// True for a name of Loki's that is more likely one name than the child of a secret, as `token_kind` and `token_source="header"`
+/// are. `path` has dots in place of its underscores.
+pub(crate) fn is_one_name(path: &[u8], value: &[u8]) -> bool {
+    let mut later_words = path.split(|byte| *byte == b'.').skip(1);
+    if later_words.clone().any(|word| is_one_of(word, &DESCRIBING_WORDS)) {
+        return true;
+    }
+    let is_word = value.len() <= WORD_BYTES_MAX && value.iter().all(u8::is_ascii_alphabetic);
+    let is_number = value.len() <= WORD_BYTES_MAX && value.iter().all(|byte| byte.is_ascii_digit() || *byte == b'.');
+    let is_plain = is_word || is_number || is_object_name(value) || value == b"/";
+    is_plain && !later_words.any(|word| is_one_of(word, &CONTENT_WORDS))
+}
+
+/// True for `secret.yaml`, `secret.example.com` and `secret.ResetService`.
+pub(crate) fn is_file_host_or_class(word: &[u8]) -> bool {
+    let Some(dot) = memchr::memrchr(b'.', word) else { return false };
+    let end = tail(word, dot + 1);
+    end.first().is_none_or(u8::is_ascii_uppercase) || is_one_of(end, &NAME_ENDINGS)
 }
 
 /// True for `token.type`. Masking such a label would merge its series.
@@ -189,7 +217,7 @@ fn ends_with_describing_word(path: &[u8]) -> bool {
     path.rsplit(|byte| *byte == b'.').next().is_some_and(|word| is_one_of(word, &DESCRIBING_WORDS))
 }
 
-fn is_one_of(word: &[u8], words: &[&str]) -> bool {
+pub(crate) fn is_one_of(word: &[u8], words: &[&str]) -> bool {
     words.iter().any(|known| word.eq_ignore_ascii_case(known.as_bytes()))
 }
 

@@ -1,10 +1,12 @@
 //! Rewrites a request without its secrets, and without some of its records.
 //!
 //! A [`MaskRule`] finds secrets by the key of their field or by a pattern. The rewritten request has [`MARKER`] in their place.
-//! A preset leaves what is `harmless`, and any rule its exceptions.
+//! A preset leaves what is `harmless`, and any rule its exceptions. The default preset masks only sure `credentials`, and reads only
+//! the fields in which a fast search has found [`Suspects`].
 //!
 //! Always true:
-//! - only known fields are copied, and each text among them is searched: what cannot be walked is left out;
+//! - each text that may hold a secret is searched: what cannot be walked is left out;
+//! - a secret is masked in the `copies` that its record holds;
 //! - a flattened key is a path, so a value is masked alike in `{"a": {"b": …}}` and under `a.b`;
 //! - a text that is JSON stays JSON, and everything around a secret keeps its spelling;
 //! - the output is at most as long as the caller allows, and other memory is at most [`scratch_bytes`].
@@ -12,10 +14,13 @@
 //! Start at [`mask_request`]; `text` searches one text.
 #![deny(clippy::indexing_slicing)]
 
+mod copies;
+mod credentials;
 mod escapes;
 mod forms;
 mod harmless;
 mod json;
+mod known_values;
 mod limits;
 mod numbers;
 mod pairs;
@@ -24,6 +29,7 @@ mod rewrite;
 mod rule;
 mod secrets;
 mod slices;
+mod suspects;
 mod text;
 mod values;
 
@@ -33,9 +39,13 @@ mod values;
 pub mod fuzz;
 
 pub use forms::RequestForm;
+pub use known_values::Occurrence;
 pub use presets::Preset;
-pub use rewrite::{MaskError, MaskJob, MaskedRequest, mask_request, secrets_in_request};
+pub use rewrite::{
+    MaskError, MaskJob, MaskedRequest, has_secrets, longest_suspect_bytes, mask_request, secrets_in_request,
+};
 pub use rule::{MaskRule, MaskRuleError};
+pub use suspects::Suspects;
 
 use crate::limits::{MASK_LEVELS_MAX, MASK_TEXT_BYTES_MAX};
 use slices::tail;
@@ -52,11 +62,20 @@ pub fn scratch_bytes(request_bytes: usize) -> u64 {
     (request_bytes.min(MASK_TEXT_BYTES_MAX) * 2 * (usize::from(MASK_LEVELS_MAX) + 2)) as u64
 }
 
+/// Like [`scratch_bytes`], for a job with [`Suspects`]. See [`longest_suspect_bytes`].
+pub fn default_scratch_bytes(request_bytes: usize, longest_suspect_bytes: usize) -> u64 {
+    let text_bytes = longest_suspect_bytes.min(MASK_TEXT_BYTES_MAX);
+    let suspect_bytes = request_bytes / 128 + 16 * 1024;
+    (text_bytes + 2 * text::decoded_bytes_max(text_bytes) + suspect_bytes) as u64
+}
+
 /// Masks a single text.
 pub fn mask_text(rules: &[&MaskRule], text: &str) -> String {
     let mut searcher = text::Searcher::new(rules);
     let mut marks = Vec::new();
-    searcher.mark(text.as_bytes(), &mut marks);
+    if !searcher.mark(text.as_bytes(), &mut marks) {
+        return text.to_owned();
+    }
     let mut out = Vec::new();
     text::render(text.as_bytes(), &marks, None, &mut |piece| out.extend_from_slice(piece));
     String::from_utf8_lossy(&out).into_owned()

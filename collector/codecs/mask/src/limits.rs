@@ -15,6 +15,18 @@ pub(crate) const MASK_MATCHES_MAX: usize = 4_096;
 /// How often the searches that follow matches may read one text, over all patterns and levels; the rest is then masked.
 pub(crate) const MASK_REREADS_MAX: usize = 256;
 
+/// The same for the default preset alone, which may run on the event loop. Only values that overlap are read again.
+pub(crate) const MASK_DEFAULT_REREADS_MAX: usize = 16;
+
+/// With the default preset alone, the copies of a text without its escapes take at most this much at once, or twice its length.
+pub(crate) const MASK_DEFAULT_DECODED_BYTES: usize = 256 * 1024;
+
+/// How often one text may be read to find the ends of its objects, if the operator has named a dotted field; the rest is then masked.
+pub(crate) const MASK_NESTING_REREADS_MAX: usize = 128;
+
+/// Most different secrets of one record that are also masked in its other texts.
+pub(crate) const MASK_FOLLOWED_MAX: usize = 64;
+
 /// How much of the keys around a field counts when its path is matched.
 pub(crate) const MASK_PATH_BYTES_MAX: usize = 256;
 

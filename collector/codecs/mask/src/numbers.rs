@@ -15,6 +15,9 @@ pub(crate) enum NumberKind {
     KoreanResident,
 }
 
+/// The time of a record and that of its request, in milliseconds since 1970, as far as they are known.
+pub(crate) type KnownTimes = [Option<u64>; 2];
+
 /// Both kinds have at least this many digits.
 pub(crate) const DIGITS_MIN: usize = 13;
 const CARD_DIGITS_MAX: usize = 19;
@@ -43,6 +46,19 @@ const ISSUERS: &[(RangeInclusive<u32>, &[usize])] = &[
 /// Milliseconds since 1970, from 2014 to 2039. For months on end they all look like the number of a child born in the 2010s.
 const EPOCH_MILLIS: Range<u64> = 1_400_000_000_000..2_200_000_000_000;
 
+/// A number this close to the time of its record is a time. The window is a week in each direction.
+const NEAR_MILLIS: u64 = 7 * 24 * 3_600 * 1_000;
+
+/// The end of a key or text that says that the next number is a time.
+static TIME_NAME: LazyLock<Regex> = LazyLock::new(|| {
+    let names = concat!(
+        r"(?-u)(?:(?i:time|stamp|date|epoch|millis|since|until|created|updated|modified|expir[a-z]*|deadline|(?u:시각|시간|일시))",
+        r"|(?:|_)(?i:at|on|ts|ms|exp|iat|nbf|from|to|start|end|before|after|now|last)|[a-z](?:At|On|Ts|Ms|From|To|Start|End))",
+        r"[[:punct:] ]{0,4}$",
+    );
+    Regex::new(names).expect("the expression is constant")
+});
+
 /// The end of a key or text that says that the next number is an id or a time. 32 hexadecimal digits precede the id of a span.
 static ID_NAME: LazyLock<Regex> = LazyLock::new(|| {
     let names = concat!(
@@ -63,7 +79,7 @@ static PRODUCT_NAME: LazyLock<Regex> = LazyLock::new(|| {
 
 impl NumberKind {
     /// The first number from `from` on. `path` is the key of the text.
-    pub(crate) fn find_at(self, text: &[u8], mut from: usize, path: &[u8]) -> Option<Range<usize>> {
+    pub(crate) fn find_at(self, text: &[u8], mut from: usize, path: &[u8], times: KnownTimes) -> Option<Range<usize>> {
         while from + DIGITS_MIN <= text.len() {
             let start = run_end(text, from, |byte| !byte.is_ascii_digit());
             from = digits_end(text, start);
@@ -78,10 +94,10 @@ impl NumberKind {
                 },
                 (NumberKind::Card, DIGITS_MIN..=CARD_DIGITS_MAX) => (is_card(digits) && is_plain()).then_some(from),
                 (NumberKind::KoreanResident, 6) => grouped_resident_end(text, digits, from),
-                (NumberKind::KoreanResident, DIGITS_MIN) => {
-                    (is_resident(head(digits, 6), tail(digits, 6)) && !is_other_number(digits, name) && is_plain())
-                        .then_some(from)
-                }
+                (NumberKind::KoreanResident, DIGITS_MIN) => (is_resident(head(digits, 6), tail(digits, 6))
+                    && !is_other_number(digits, name, times)
+                    && is_plain())
+                .then_some(from),
                 (NumberKind::Card | NumberKind::KoreanResident, _) => None,
             };
             if let Some(end) = end {
@@ -93,8 +109,14 @@ impl NumberKind {
 }
 
 /// Whether digits are more likely a timestamp or a barcode than a resident number.
-fn is_other_number(digits: &[u8], name: &[u8]) -> bool {
-    (EPOCH_MILLIS.contains(&value(digits)) || is_barcode(digits, name)) && !RESIDENT_NAME.is_match(name)
+fn is_other_number(digits: &[u8], name: &[u8], times: KnownTimes) -> bool {
+    (is_time(value(digits), name, times) || is_barcode(digits, name)) && !RESIDENT_NAME.is_match(name)
+}
+
+/// A text outside of any record has no time to compare with, so each possible time counts there.
+fn is_time(millis: u64, name: &[u8], times: KnownTimes) -> bool {
+    let is_near = times.into_iter().flatten().any(|time| time.abs_diff(millis) <= NEAR_MILLIS);
+    EPOCH_MILLIS.contains(&millis) && (is_near || times == [None; 2] || TIME_NAME.is_match(name))
 }
 
 pub(crate) const UUID_BYTES: usize = 36;

@@ -1,12 +1,13 @@
 //! The ready-made rules. docs/reference/masking.md lists what each one finds.
 
+use crate::credentials::{self, ReadyPattern, always, is_user_and_password};
 use crate::numbers::{NumberKind, UUID_BYTES, is_uuid};
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD_NO_PAD;
 
 /// A ready-made rule.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Preset {
+    /// Credentials that leave no doubt. It is on by default, and must be the last of the rules of a request.
+    Credentials,
     /// Credentials of HTTP, JSON Web Tokens, API keys with a well-known prefix, and private keys.
     Tokens,
     /// Fields that hold passwords, and passwords in URLs, SQL and some commands.
@@ -16,9 +17,6 @@ pub enum Preset {
     /// Resident registration numbers of South Korea, including those of foreigners.
     KoreanResidentNumbers,
 }
-
-/// A regular expression, and a further test of the secret that it found.
-type ReadyPattern = (&'static str, fn(&[u8]) -> bool);
 
 const TOKEN_FIELDS: &[&str] = &[
     "*authorization",
@@ -133,13 +131,14 @@ const PASSWORD_PATTERNS: &[ReadyPattern] = &[
 const CARD_PATTERNS: &[ReadyPattern] = &[(r"(?-u)B(?<secret>\d{13,19})\^", always)];
 
 impl Preset {
-    /// All presets.
+    /// The presets that an operator can add to [`Preset::Credentials`].
     pub const ALL: [Preset; 4] =
         [Preset::Tokens, Preset::Passwords, Preset::CardNumbers, Preset::KoreanResidentNumbers];
 
     /// Its name in the configuration and in metrics.
     pub fn name(self) -> &'static str {
         match self {
+            Preset::Credentials => "credentials",
             Preset::Tokens => "tokens",
             Preset::Passwords => "passwords",
             Preset::CardNumbers => "card_numbers",
@@ -149,6 +148,7 @@ impl Preset {
 
     pub(crate) fn fields(self) -> &'static [&'static str] {
         match self {
+            Preset::Credentials => credentials::FIELDS,
             Preset::Tokens => TOKEN_FIELDS,
             Preset::Passwords => PASSWORD_FIELDS,
             Preset::CardNumbers | Preset::KoreanResidentNumbers => &[],
@@ -157,6 +157,7 @@ impl Preset {
 
     pub(crate) fn patterns(self) -> &'static [ReadyPattern] {
         match self {
+            Preset::Credentials => credentials::PATTERNS,
             Preset::Tokens => TOKEN_PATTERNS,
             Preset::Passwords => PASSWORD_PATTERNS,
             Preset::CardNumbers => CARD_PATTERNS,
@@ -166,15 +167,11 @@ impl Preset {
 
     pub(crate) fn numbers(self) -> Option<NumberKind> {
         match self {
-            Preset::Tokens | Preset::Passwords => None,
+            Preset::Credentials | Preset::Tokens | Preset::Passwords => None,
             Preset::CardNumbers => Some(NumberKind::Card),
             Preset::KoreanResidentNumbers => Some(NumberKind::KoreanResident),
         }
     }
-}
-
-fn always(_: &[u8]) -> bool {
-    true
 }
 
 /// False for what follows "bearer" in a sentence, as in "Bearer token is missing".
@@ -202,10 +199,4 @@ fn is_no_name(text: &[u8]) -> bool {
 fn is_no_port(text: &[u8]) -> bool {
     let digits = text.iter().take_while(|byte| byte.is_ascii_digit()).count();
     !((1..=5).contains(&digits) && text.get(digits) == Some(&b'?') && text.contains(&b'='))
-}
-
-fn is_user_and_password(base64: &[u8]) -> bool {
-    let digits = base64.split(|byte| *byte == b'=').next().unwrap_or_default();
-    let decoded = STANDARD_NO_PAD.decode(digits).ok().and_then(|bytes| String::from_utf8(bytes).ok());
-    decoded.is_some_and(|text| text.contains(':') && !text.contains(char::is_control))
 }

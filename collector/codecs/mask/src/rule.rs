@@ -1,11 +1,14 @@
 //! A rule: the keys whose values are secret, and the patterns of secrets.
 
-use crate::harmless::{ValueContext, is_conventional_key, is_harmless};
+use crate::credentials::CredentialKey;
+use crate::harmless::{ValueContext, is_conventional_key, is_file_host_or_class, is_harmless};
+use crate::known_values::{KnownValues, Occurrence};
 use crate::limits::{MASK_PATH_BYTES_MAX, MASK_REGEX_BYTES_MAX, MASK_REGEX_CACHE_BYTES};
 use crate::numbers::NumberKind;
 use crate::presets::Preset;
 use crate::slices::head;
 use regex::bytes::{Regex, RegexBuilder};
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// The name of the group that narrows a match to its secret.
@@ -26,9 +29,16 @@ pub struct MaskRule {
     keys_anywhere: Option<Regex>,
     /// Those of `keys` that the operator named. Their values are masked however harmless they look.
     own_keys: Option<Regex>,
+    /// The operator has named a path, so the objects around a value matter at any depth.
+    pub(crate) has_dotted_field: bool,
+    /// It is [`Preset::Credentials`] alone, and leaves a value in doubt.
+    is_default: bool,
     pub(crate) patterns: Vec<Pattern>,
+    pub(crate) known_values: Option<KnownValues>,
     pub(crate) numbers: Vec<NumberKind>,
     excepted_keys: Option<Regex>,
+    /// Matches the last key of each of `excepted_keys`.
+    excepted_last_keys: Option<Regex>,
     /// Each matches a whole value.
     excepted_values: Vec<Regex>,
 }
@@ -78,22 +88,39 @@ impl MaskRule {
     /// A field matches a key, or its last segments between dots or brackets, in any case. Indexes and a last segment `value` are
     /// ignored. `*` stands for any characters. `-` and `_` stand for each other and for a dot, and between words also
     /// for nothing. A dot also stands for `_`.
-    /// The value of a flattened key such as `address.street` is masked like the map `address` that it came from.
+    /// The value of a flattened key such as `address.street` is masked like the map `address` that it came from. For
+    /// `fields`, that of `address_street` is too.
     /// A pattern masks its group `secret`, or else its whole match.
     pub fn new(presets: &[Preset], fields: &[&str], patterns: &[&str]) -> Result<MaskRule, MaskRuleError> {
         let all_fields: Vec<&str> = presets.iter().flat_map(|preset| preset.fields()).chain(fields).copied().collect();
         let ready = presets.iter().flat_map(|preset| preset.patterns());
         let ready =
             ready.map(|(source, confirm)| Ok(Pattern { confirm: *confirm, is_custom: false, ..pattern(source)? }));
+        let is_default = presets == [Preset::Credentials] && fields.is_empty() && patterns.is_empty();
         Ok(MaskRule {
             keys: keys_regex(&all_fields)?,
-            keys_anywhere: fields_regex(&all_fields, &format!("(?:{BOUNDARY}|$)"))?,
+            keys_anywhere: if is_default { None } else { fields_regex(&all_fields, &format!("(?:{BOUNDARY}|_|$)"))? },
+            has_dotted_field: fields.iter().any(|field| field.contains(['.', '['])),
+            is_default,
+            known_values: None,
             own_keys: keys_regex(fields)?,
             patterns: ready.chain(patterns.iter().map(|source| pattern(source))).collect::<Result<_, _>>()?,
             numbers: presets.iter().filter_map(|preset| preset.numbers()).collect(),
             excepted_keys: None,
+            excepted_last_keys: None,
             excepted_values: Vec::new(),
         })
+    }
+
+    /// A rule that masks these values wherever they occur.
+    pub fn from_values(values: BTreeMap<Vec<u8>, Occurrence>) -> MaskRule {
+        let empty = MaskRule::new(&[], &[], &[]).expect("nothing is compiled");
+        MaskRule { known_values: Some(KnownValues::new(values)), ..empty }
+    }
+
+    /// True for [`Preset::Credentials`] alone. Such a rule matches only at [`Suspects`](crate::Suspects).
+    pub fn is_default(&self) -> bool {
+        self.is_default
     }
 
     /// Makes the rule leave the values of these fields, and the secrets that one of these patterns matches as a whole.
@@ -103,7 +130,13 @@ impl MaskRule {
             .iter()
             .map(|source| compile(source).and_then(|_| compile(&format!("^(?:{source})$"))))
             .collect::<Result<_, _>>()?;
-        Ok(MaskRule { excepted_keys: keys_regex(fields)?, excepted_values, ..self })
+        let excepted_keys = keys_regex(fields)?;
+        let last_keys = fields.iter().filter_map(|field| field.rsplit(['.', '[', ']']).find(|key| !key.is_empty()));
+        // The last key of `token.*` is any key.
+        let last_keys: Vec<String> = last_keys.map(|key| key_regex(key).unwrap_or_default()).collect();
+        let excepted_last_keys = compile(&format!("(?i)(?:{})$", last_keys.join("|")))?;
+        let excepted_last_keys = (!fields.is_empty()).then_some(excepted_last_keys);
+        Ok(MaskRule { excepted_keys, excepted_last_keys, excepted_values, ..self })
     }
 
     /// Tells whether `path` ends with one of its fields.
@@ -111,40 +144,73 @@ impl MaskRule {
         self.is_field(self.keys.as_ref(), path)
     }
 
+    /// Tells whether a word in free text is the child of a field that the operator named, as `secret.data` and `secret_data` are.
+    pub(crate) fn has_own_parent_in(&self, word: &[u8]) -> bool {
+        let Some(keys) = &self.own_keys else { return false };
+        let word = head(word, MASK_PATH_BYTES_MAX);
+        let is_parent = |end| keys.find(head(word, end)).is_some_and(|field| field.start() == 0);
+        memchr::memchr2_iter(b'.', b'_', word).any(is_parent) && !is_file_host_or_class(word)
+    }
+
     /// Tells whether `path` ends with one of its fields, or leads through one.
     pub(crate) fn has_key_or_parent(&self, path: &[u8]) -> bool {
+        if self.is_default {
+            return self.has_key(path);
+        }
         if !self.keys_anywhere.as_ref().is_some_and(|keys| keys.is_match(path)) {
             return false;
         }
-        self.has_key(path) || self.has_parent(self.keys.as_ref(), path) && !is_conventional_key(path)
+        let has_parent = || self.has_parent(self.keys.as_ref(), b".[", path) || self.has_own_parent(path);
+        self.has_key(path) || has_parent() && !is_conventional_key(path)
     }
 
     /// Tells whether the rule masks this value of the key that `path` ends with.
     pub(crate) fn masks_field(&self, path: &[u8], value: &[u8], location: ValueContext<'_>) -> bool {
-        self.has_key_or_parent(path)
-            && !self.excepts_value(value)
-            && (self.has_own_field(path) || !is_harmless(path, value, location))
+        if !self.has_key_or_parent(path) || self.excepts_value(value) {
+            return false;
+        }
+        if self.is_default {
+            return CredentialKey::from_path(path).is_some_and(|key| key.holds(value, location));
+        }
+        self.has_own_field(path) || !is_harmless(path, value, location)
+    }
+
+    /// True if the operator has named fields.
+    pub(crate) fn has_own_fields(&self) -> bool {
+        self.own_keys.is_some()
     }
 
     /// Tells whether `path` ends with a field that the operator named, or leads through one.
     pub(crate) fn has_own_field(&self, path: &[u8]) -> bool {
-        let own_keys = self.own_keys.as_ref();
-        self.is_field(own_keys, path) || self.has_parent(own_keys, path)
+        self.is_field(self.own_keys.as_ref(), path) || self.has_own_parent(path)
+    }
+
+    /// Tells whether `path` leads through a field that the operator named. Many senders flatten a map with `_`.
+    fn has_own_parent(&self, path: &[u8]) -> bool {
+        self.has_parent(self.own_keys.as_ref(), b".[_", path)
     }
 
     fn is_field(&self, keys: Option<&Regex>, path: &[u8]) -> bool {
         keys.is_some_and(|keys| keys.is_match(path)) && !self.excepts_key(path)
     }
 
-    fn has_parent(&self, keys: Option<&Regex>, path: &[u8]) -> bool {
+    fn has_parent(&self, keys: Option<&Regex>, separators: &[u8], path: &[u8]) -> bool {
         if keys.is_none() || self.excepts_key(path) {
             return false;
         }
-        // Trying each parent takes quadratic time, so a long path is masked if it has a field anywhere.
-        if path.len() > MASK_PATH_BYTES_MAX {
-            return true;
-        }
-        memchr::memchr2_iter(b'.', b'[', path).any(|end| self.is_field(keys, head(path, end)))
+        let mut ends = path.iter().enumerate().filter(|(_, byte)| separators.contains(byte)).map(|(end, _)| end);
+        // Only the end of each parent is read, so that a long path takes linear time.
+        let parent = |end: usize| path.get(end.saturating_sub(MASK_PATH_BYTES_MAX)..end).unwrap_or_default();
+        ends.any(|end| self.is_field(keys, parent(end)))
+    }
+
+    /// Tells whether a key in a map may be one of its exceptions.
+    pub(crate) fn may_except(&self, key: &[u8]) -> bool {
+        self.excepted_last_keys.as_ref().is_some_and(|keys| keys.is_match(key))
+    }
+
+    pub(crate) fn has_excepted_keys(&self) -> bool {
+        self.excepted_keys.is_some()
     }
 
     pub(crate) fn excepts_key(&self, path: &[u8]) -> bool {

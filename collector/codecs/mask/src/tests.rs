@@ -1,4 +1,7 @@
+mod copies;
 mod corpus;
+mod credentials;
+mod real_data;
 mod requests;
 mod ways_in;
 
@@ -11,11 +14,16 @@ fn presets() -> MaskRule {
 }
 
 /// `text` has each secret between `«` and `»`, or between `‹` and `›` where its marker needs quotes.
-#[track_caller]
-fn check_with(rule: &MaskRule, text: &str) {
+fn input_and_output(text: &str) -> (String, String) {
     let input = text.replace(['«', '»', '‹', '›'], "");
     let want = regex::Regex::new("(?s)«.*?»").unwrap().replace_all(text, MARKER);
     let want = regex::Regex::new("(?s)‹.*?›").unwrap().replace_all(&want, "\"[masked]\"");
+    (input, want.into_owned())
+}
+
+#[track_caller]
+fn check_with(rule: &MaskRule, text: &str) {
+    let (input, want) = input_and_output(text);
     assert_eq!(mask_text(&[rule], &input), want, "input: {input}");
 }
 
@@ -512,6 +520,17 @@ mod suite_properties {
             assert!(!mask_text(&[&rule], &text).is_empty());
         }
     }
+
+    #[test]
+    fn hostile_texts_take_linear_time_by_default_and_with_a_dotted_field() {
+        let dotted = MaskRule::new(&[], &["user.email"], &[]).unwrap().except(&["user.email.kind"], &[]).unwrap();
+        let pieces = "pwd=( pwd=$1 pwd:\n a:\n a={ <pwd> <a> 'cookie',[ name=pwd,value=( ://a:b ://a:b@ a:b@tcp( a_ \
+            user.email={kind= .eyJaaaaaaaaaaaaeyJ";
+        for piece in pieces.split(' ') {
+            let text = piece.repeat(200_000 / piece.len()) + "=";
+            assert!(!mask_text(&[&credentials::DEFAULT], &text).is_empty() && !mask_text(&[&dotted], &text).is_empty());
+        }
+    }
 }
 
 #[test]
@@ -525,9 +544,33 @@ fn a_dotted_field_is_found_in_any_printed_object() {
         "Order(user=User(id=7, email=«S»), email=kept)",
         r#"cut off: {"user": {"email": "«S»"#,
         "<order><user><id>7</id><email>«S»</email></user><email>kept</email></order>",
+        "order:\n  user:\n    tags:\n      a: b\n    email: «S»\n  email: kept",
+        "user:\n- id: 7\n  email: «S»\nshop:\n- user:\n    id: 7\n  email: kept",
     ] {
         check_with(&rule, text);
     }
+    check_with(&rule, &format!("got {}user: {{email: '«S»'}}, email: 'kept'{}", "a: {".repeat(40), "}".repeat(40)));
+    for depth in 14..40 {
+        check_with(&rule, &format!("{}<user><email>«S»</email></user><email>kept</email>", "<a>".repeat(depth)));
+    }
+}
+
+#[test]
+fn the_child_of_a_named_field_is_found_after_an_underscore_and_in_free_text() {
+    let rule = MaskRule::new(&[], &["secret", "user"], &[]).unwrap();
+    check_with(&rule, r#"{"secret_data":"«S»","a.secret_data":‹1›,"secretary":"kim","user_agent":"curl"}"#);
+    check_with(
+        &rule,
+        "got secret_data=«S» secret.data: «S» and secret_data: «S» in secret.yaml: line 3, secret.Reader: a",
+    );
+}
+
+#[test]
+fn an_exception_holds_within_a_masked_map() {
+    let rule = presets().except(&["token.type", "token.meta.scope"], &[]).unwrap();
+    check_with(&rule, r#"{"token":{"type":"a1","id":"«S»","list":‹[1]›,"meta":{"scope":"b1","by":‹7›}},"id":"c1"}"#);
+    check_with(&rule, r#"{"token":‹{"id":"S"}›,"password":{"type":"«S»"}}"#);
+    check_with(&rule, "got {'token': {'type': 'a1', 'id': '«S»'}, 'id': 'c1'}");
 }
 
 #[test]

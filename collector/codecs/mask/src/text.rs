@@ -5,15 +5,23 @@
 //!
 //! Start at [`Searcher::mark`].
 
+mod free;
+mod members;
+
+use crate::credentials::{CredentialKey, is_sure_match};
 use crate::escapes::Escapes;
 use crate::harmless::ValueContext;
-use crate::json::{Token, TokenKind, Tokens, is_json};
-use crate::limits::{MASK_LEVELS_MAX, MASK_MATCHES_MAX, MASK_PATH_BYTES_MAX, MASK_REREADS_MAX, MASK_TEXT_BYTES_MAX};
-use crate::numbers::DIGITS_MIN;
-use crate::pairs::{holds_name, holds_value, key_of_item, key_of_value, next_element, next_pair, next_tuple};
+use crate::json::is_json;
+use crate::known_values::KnownValues;
+use crate::limits::{
+    MASK_DEFAULT_DECODED_BYTES, MASK_DEFAULT_REREADS_MAX, MASK_LEVELS_MAX, MASK_MATCHES_MAX, MASK_NESTING_REREADS_MAX,
+    MASK_PATH_BYTES_MAX, MASK_REREADS_MAX, MASK_TEXT_BYTES_MAX,
+};
+use crate::numbers::{DIGITS_MIN, KnownTimes};
+use crate::pairs::{key_of_item, key_of_value, next_pair};
 use crate::rule::{MaskRule, Pattern};
 use crate::slices::{head, tail};
-use crate::values::{PairValue, form_part};
+use crate::suspects::has_suspect;
 use crate::{MARKER, TAG_DIGITS, TAGGED_MARKER};
 use std::ops::Range;
 
@@ -23,9 +31,6 @@ pub(crate) const KEPT: u8 = 0;
 const SECRET: u8 = 1;
 /// The mark of a secret whose marker needs quotes. The levels of escapes around it are added.
 const QUOTED: u8 = 2;
-
-/// In free text, the keys of this many objects or elements around a value are part of its path.
-const PARENTS_MAX: usize = 16;
 
 /// Makes the tag of a secret.
 pub(crate) type Tagger<'a> = &'a dyn Fn(&[u8]) -> u64;
@@ -37,38 +42,68 @@ pub(crate) struct Searcher<'a> {
     pub(crate) counts: Vec<u64>,
     /// The keys that lead to the current value, joined by dots.
     pub(crate) path: Vec<u8>,
+    /// The times that a number in the current record may be close to.
+    pub(crate) times: KnownTimes,
+    /// Secrets of the current record that are masked in all its texts, and the rule that they count for.
+    pub(crate) followed: Option<(usize, KnownValues)>,
+    /// The length of the path to a masked map that is searched member by member, because it holds an exception.
+    opened_map: Option<usize>,
+    /// There is no rule but the default, which matches only in texts with suspects.
+    is_default_only: bool,
+    has_own_fields: bool,
     /// The sum of `counts`.
     found: u64,
     /// The bytes that repeated searches may still read in the current text.
     reread_bytes: usize,
+    /// The bytes that further copies of the current text may take. Only the default is limited, and searches less deeply then.
+    decoded_bytes: usize,
+    /// The bytes that may still be read to find the ends of objects. `None` without a dotted field.
+    nesting_bytes: Option<usize>,
 }
 
-/// An open object or array of JSON.
-#[derive(Default)]
-struct Parent {
-    /// The length of the path that leads to it.
-    path_bytes: usize,
-    is_array: bool,
-    /// The rule that the previous item of an array matches, or the `name` of an object.
-    named: Option<usize>,
-    /// The `value` of an object, which may precede its `name`.
-    value: Option<Token>,
+/// A key that stands apart from its value: the previous item of a list, or the `name` beside a `value`.
+#[derive(Clone, Copy)]
+pub(crate) struct NamedKey {
+    pub(crate) rule: usize,
+    /// Set if only the default has the key. The value then decides.
+    pub(crate) credential: Option<CredentialKey>,
 }
 
 impl<'a> Searcher<'a> {
     pub(crate) fn new(rules: &'a [&'a MaskRule]) -> Searcher<'a> {
-        Searcher { rules, counts: vec![0; rules.len()], path: Vec::new(), found: 0, reread_bytes: 0 }
+        Searcher {
+            rules,
+            counts: vec![0; rules.len()],
+            path: Vec::new(),
+            times: KnownTimes::default(),
+            followed: None,
+            opened_map: None,
+            is_default_only: rules.iter().all(|rule| rule.is_default()),
+            has_own_fields: rules.iter().any(|rule| rule.has_own_fields()),
+            found: 0,
+            reread_bytes: 0,
+            decoded_bytes: 0,
+            nesting_bytes: rules.iter().any(|rule| rule.has_dotted_field).then_some(0),
+        }
     }
 
     /// Marks the secrets of a text. True when it has any. A text that is too long to search has no marks, and is one secret.
     pub(crate) fn mark(&mut self, text: &[u8], marks: &mut Vec<u8>) -> bool {
         let before = self.found;
         marks.clear();
+        let is_suspect = !self.needs_suspects() || has_suspect(text);
         if text.len() > MASK_TEXT_BYTES_MAX {
-            self.count(0);
-        } else {
-            marks.resize(text.len(), KEPT);
-            self.reread_bytes = text.len() * MASK_REREADS_MAX;
+            if is_suspect {
+                self.count(0);
+            }
+            return self.found > before;
+        }
+        marks.resize(text.len(), KEPT);
+        if is_suspect {
+            let rereads = if self.is_default_only { MASK_DEFAULT_REREADS_MAX } else { MASK_REREADS_MAX };
+            self.reread_bytes = text.len() * rereads;
+            self.decoded_bytes = if self.is_default_only { decoded_bytes_max(text.len()) } else { usize::MAX };
+            self.nesting_bytes = self.nesting_bytes.and(Some(text.len() * MASK_NESTING_REREADS_MAX));
             self.search(text, marks, 0);
         }
         self.found > before
@@ -77,16 +112,49 @@ impl<'a> Searcher<'a> {
     /// Appends a key to the path. Returns the first rule that has it among its fields, or one of the parents that it names, as
     /// `address.street` does.
     pub(crate) fn enter(&mut self, key: &[u8]) -> Option<usize> {
-        if memchr::memchr2(b'.', b'[', key).is_some() {
+        let may_name_parent =
+            memchr::memchr2(b'.', b'[', key).is_some() || (self.has_own_fields && key.contains(&b'_'));
+        if may_name_parent || self.is_in_opened_map() {
             self.enter_with(key, MaskRule::has_key_or_parent)
         } else {
-            self.enter_word(key)
+            self.enter_with(key, MaskRule::has_key)
         }
     }
 
-    /// Like [`Searcher::enter`], for a word that may be the name of a file, a host or a class, such as `token.go`. Only its end counts.
+    /// Like [`Searcher::enter`], for a word that may be the name of a file, a host or a class, such as `token.go`. Only its end
+    /// counts, or a field of the operator's at its start.
     fn enter_word(&mut self, word: &[u8]) -> Option<usize> {
-        self.enter_with(word, MaskRule::has_key)
+        if self.is_in_opened_map() {
+            return self.enter_with(word, MaskRule::has_key_or_parent);
+        }
+        let by_end = self.enter_with(word, MaskRule::has_key);
+        let has_parent = |rule: &&MaskRule| rule.has_own_parent_in(word) && rule.has_key_or_parent(self.path_end());
+        self.rules.iter().position(has_parent).or(by_end)
+    }
+
+    fn needs_suspects(&self) -> bool {
+        self.is_default_only && self.followed.is_none()
+    }
+
+    fn is_in_opened_map(&mut self) -> bool {
+        self.opened_map = self.opened_map.filter(|path_bytes| *path_bytes <= self.path.len());
+        self.opened_map.is_some()
+    }
+
+    /// Decides about the map under the key that was entered last. If one of its `keys`, at any depth, may be an exception of the rule,
+    /// its members are masked one by one, as those of a flattened map are.
+    pub(crate) fn opens_map<'k>(&mut self, rule: usize, mut keys: impl Iterator<Item = &'k [u8]>) -> bool {
+        let rule = self.rules.get(rule).filter(|rule| rule.has_excepted_keys());
+        let is_opened = rule.is_some_and(|rule| keys.any(|key| rule.may_except(key)));
+        if is_opened {
+            self.opened_map.get_or_insert(self.path.len());
+        }
+        is_opened
+    }
+
+    /// True for the default rule, which never masks a value without judging it.
+    pub(crate) fn is_default(&self, rule: usize) -> bool {
+        self.rules.get(rule).is_some_and(|rule| rule.is_default())
     }
 
     fn enter_with(&mut self, key: &[u8], has_path: fn(&MaskRule, &[u8]) -> bool) -> Option<usize> {
@@ -102,10 +170,14 @@ impl<'a> Searcher<'a> {
     /// The first rule that masks this value of the key that was entered last, for which [`Searcher::enter`] returned `rule`.
     pub(crate) fn rule_of_value(&self, rule: usize, value: &[u8], location: ValueContext<'_>) -> Option<usize> {
         // The path has only the end of a long key.
-        if self.path.len() >= MASK_PATH_BYTES_MAX {
+        if self.path.len() >= MASK_PATH_BYTES_MAX && !self.is_default(rule) {
             return Some(rule);
         }
-        self.rules.iter().position(|rule| rule.masks_field(&self.path, value, location))
+        self.rules.iter().position(|rule| rule.masks_field(self.path_end(), value, location))
+    }
+
+    fn path_end(&self) -> &[u8] {
+        tail(&self.path, self.path.len().saturating_sub(MASK_PATH_BYTES_MAX))
     }
 
     /// Tells whether a rule leaves a match of one of its patterns or numbers, because of its key or its text.
@@ -115,17 +187,41 @@ impl<'a> Searcher<'a> {
             || key_of_value(text, secret.start).is_some_and(|key| rule.excepts_key(key))
     }
 
-    /// Like [`Searcher::enter_word`], but leaves the path as it is.
-    pub(crate) fn rule_of_key(&mut self, key: &[u8]) -> Option<usize> {
+    /// Like [`Searcher::enter_word`], for the `name` beside a `value`. It leaves the path as it is.
+    pub(crate) fn key_of_name(&mut self, name: &[u8]) -> Option<NamedKey> {
         let parent = self.path.len();
-        let rule = self.enter_word(key);
+        let named = self.enter_word(name).and_then(|rule| {
+            let credential = if self.is_default(rule) { Some(CredentialKey::from_path(name)?) } else { None };
+            Some(NamedKey { rule, credential })
+        });
         self.path.truncate(parent);
-        rule
+        named
     }
 
-    /// Whether an operator's own field, and not only a preset's, is in this path.
-    pub(crate) fn has_own_field(&self, path: &[u8]) -> bool {
-        self.rules.iter().any(|rule| rule.has_own_field(path))
+    /// The key that an item of a list gives to the next item.
+    pub(crate) fn key_of_item(&mut self, item: &[u8]) -> Option<NamedKey> {
+        let named = self.key_of_name(key_of_item(item)?)?;
+        match named.credential {
+            Some(key) if !item.starts_with(b"-") => Some(NamedKey { credential: Some(key.in_list()?), ..named }),
+            Some(_) | None => Some(named),
+        }
+    }
+
+    /// The rule that masks this value of a key that stands apart from it.
+    pub(crate) fn rule_of_named(&self, named: NamedKey, value: &[u8]) -> Option<usize> {
+        let Some(key) = named.credential else { return Some(named.rule) };
+        let is_excepted = self.rules.get(named.rule).is_some_and(|rule| rule.excepts_value(value));
+        (!is_excepted && !value.starts_with(b"--") && key.holds(value, ValueContext::Field)).then_some(named.rule)
+    }
+
+    /// Tells whether a path ends with a field of a rule, or leads through one that the operator named.
+    pub(crate) fn masks_by_name(&self, path: &[u8]) -> bool {
+        self.rules.iter().any(|rule| (rule.has_key(path) && !rule.is_default()) || rule.has_own_field(path))
+    }
+
+    /// The first rule in which the operator has named a field of this path.
+    pub(crate) fn rule_of_own_field(&self, path: &[u8]) -> Option<usize> {
+        self.rules.iter().position(|rule| rule.has_own_field(path))
     }
 
     /// The first rule for which an integer is a secret.
@@ -135,7 +231,8 @@ impl<'a> Searcher<'a> {
         }
         let digits = integer.to_string();
         self.rules.iter().position(|rule: &&MaskRule| {
-            let mut found = rule.numbers.iter().filter_map(|kind| kind.find_at(digits.as_bytes(), 0, &self.path));
+            let mut found =
+                rule.numbers.iter().filter_map(|kind| kind.find_at(digits.as_bytes(), 0, &self.path, self.times));
             found.any(|range| !self.is_excepted(rule, digits.as_bytes(), &range))
         })
     }
@@ -165,104 +262,25 @@ impl<'a> Searcher<'a> {
 
     /// Searches a text without its escapes; false when it has none.
     fn search_decoded(&mut self, escapes: Escapes, text: &[u8], marks: &mut [u8], level: u8) -> bool {
+        if text.len() > self.decoded_bytes {
+            return false;
+        }
         let Some(decoded) = escapes.decode(text) else { return false };
         if level >= MASK_LEVELS_MAX {
-            self.set(0, marks, 0..text.len(), SECRET);
+            if !self.is_default_only {
+                self.set(0, marks, 0..text.len(), SECRET);
+            }
             return true;
         }
         let before = self.found;
         let mut decoded_marks = vec![KEPT; decoded.len()];
+        self.decoded_bytes -= text.len();
         self.search(&decoded, &mut decoded_marks, level + 1);
+        self.decoded_bytes += text.len();
         if self.found > before {
             escapes.carry_back(text, &decoded_marks, marks);
         }
         true
-    }
-
-    fn search_pairs(&mut self, text: &[u8], marks: &mut [u8], level: u8) {
-        // The rule that the previous pair matches, if that is `name=…`.
-        let mut from = 0;
-        let mut named = None;
-        let outside = self.path.len();
-        // The objects around the pair: where each ends, and the length of the path without its key.
-        let mut objects: Vec<(usize, usize)> = Vec::new();
-        while let Some(pair) = next_pair(text, from) {
-            from = pair.separator + 1;
-            while let Some((_, path_bytes)) = objects.pop_if(|(end, _)| *end <= pair.separator) {
-                self.path.truncate(path_bytes);
-            }
-            let key = text.get(pair.key.clone()).unwrap_or_default();
-            let parent = self.path.len();
-            let rule = if pair.is_of_data(text) { self.enter(key) } else { self.enter_word(key) };
-            let by_key = rule.and_then(|rule| {
-                let range = pair.value(text).range;
-                let location = ValueContext::Text { text, pair: &pair, start: range.start };
-                let value = text.get(range.clone())?;
-                // A value that is left is read again for each pair within it.
-                if self.may_reread(value) { self.rule_of_value(rule, value, location) } else { Some(rule) }
-            });
-            let may_be_parent = by_key.is_none() && objects.len() < PARENTS_MAX;
-            match may_be_parent.then(|| pair.object_end(text)).flatten() {
-                Some(end) => objects.push((end, parent)),
-                None => self.path.truncate(parent),
-            }
-            let by_name = match named.take() {
-                Some(rule) if holds_value(key) => Some(rule),
-                _ => None,
-            };
-            if let Some(rule) = by_key.or(by_name) {
-                from = from.max(self.set_pair_value(rule, marks, pair.value(text), level));
-            } else if holds_name(key) {
-                let name = pair.value_as_key(text);
-                named = self.rule_of_key(text.get(name.clone()).unwrap_or_default());
-                if let Some((rule, part)) = named.and_then(|rule| Some((rule, form_part(text, name.end)?))) {
-                    from = part.end;
-                    self.set(rule, marks, part, SECRET);
-                }
-            }
-        }
-        self.path.truncate(outside);
-    }
-
-    fn search_tuples(&mut self, text: &[u8], marks: &mut [u8], level: u8) {
-        let mut from = 0;
-        while let Some(pair) = next_tuple(text, from) {
-            from = pair.separator + 1;
-            if let Some(rule) = text.get(pair.key.clone()).and_then(key_of_item).and_then(|key| self.rule_of_key(key)) {
-                from = from.max(self.set_pair_value(rule, marks, pair.value(text), level));
-            }
-        }
-    }
-
-    fn search_elements(&mut self, text: &[u8], marks: &mut [u8]) {
-        let mut from = 0;
-        let outside = self.path.len();
-        // For each open element, the length of the path without its name.
-        let mut parents: Vec<usize> = Vec::new();
-        while let Some(element) = next_element(text, from) {
-            let closed =
-                memchr::memmem::find_iter(text.get(from..element.name.start).unwrap_or_default(), b"</").count();
-            // Tags that are never closed, such as `<br>`, would fill the list.
-            let open = if parents.len() < PARENTS_MAX { parents.len().saturating_sub(closed) } else { 0 };
-            self.path.truncate(parents.get(open).copied().unwrap_or(self.path.len()));
-            parents.truncate(open);
-            parents.push(self.path.len());
-
-            from = element.content;
-            let name = text.get(element.name).unwrap_or_default();
-            let local_name = name.rsplit(|byte| *byte == b':').next().unwrap_or_default();
-            let Some(rule) = self.enter_word(local_name) else { continue };
-            let rest = tail(text, from);
-            let length = match memchr::memmem::find_iter(rest, b"</").find(|at| tail(rest, at + 2).starts_with(name)) {
-                Some(length) => length,
-                // The text is cut off, unless this is a placeholder as in `login <password> <host>`.
-                None if rest.first().is_some_and(u8::is_ascii_alphanumeric) || !self.may_reread(rest) => rest.len(),
-                None => 0,
-            };
-            self.set(rule, marks, from..from + length, SECRET);
-            from += length;
-        }
-        self.path.truncate(outside);
     }
 
     /// Pays for a search that may have read all of `rest`. False when the text has used up its allowance.
@@ -277,9 +295,12 @@ impl<'a> Searcher<'a> {
             for pattern in &rule.patterns {
                 self.search_pattern(number, pattern, text, marks);
             }
+            if let Some(values) = &rule.known_values {
+                self.search_values(number, values, text, marks);
+            }
             for kind in &rule.numbers {
                 let mut from = 0;
-                while let Some(range) = kind.find_at(text, from, &self.path) {
+                while let Some(range) = kind.find_at(text, from, &self.path, self.times) {
                     from = range.end;
                     if self.is_excepted(rule, text, &range) {
                         continue;
@@ -290,164 +311,39 @@ impl<'a> Searcher<'a> {
                 }
             }
         }
+        if let Some((rule, values)) = self.followed.take() {
+            if !self.rules.get(rule).is_some_and(|rule| rule.excepts_key(&self.path)) {
+                self.search_values(rule, &values, text, marks);
+            }
+            self.followed = Some((rule, values));
+        }
+    }
+
+    fn search_values(&mut self, rule: usize, values: &KnownValues, text: &[u8], marks: &mut [u8]) {
+        let mut from = 0;
+        while let Some(range) = values.find_at(text, from) {
+            from = range.end;
+            self.set(rule, marks, range, SECRET);
+        }
     }
 
     fn search_pattern(&mut self, rule: usize, pattern: &Pattern, text: &[u8], marks: &mut [u8]) {
+        let is_default = self.is_default(rule);
         let mut from = 0;
-        for _ in 0..MASK_MATCHES_MAX {
+        for _ in 0..if is_default { usize::MAX } else { MASK_MATCHES_MAX } {
             let Some(found) = pattern.find_at(text, from) else { return };
             from = found.whole.end.max(from + 1);
             if (pattern.confirm)(text.get(found.secret.clone()).unwrap_or_default())
+                && (!is_default || is_sure_match(text, found.secret.clone()))
                 && !self.rules.get(rule).is_some_and(|rule| self.is_excepted(rule, text, &found.secret))
             {
                 self.set(rule, marks, found.secret, SECRET);
             }
-            if !self.may_reread(tail(text, from)) {
+            if !is_default && !self.may_reread(tail(text, from)) {
                 break;
             }
         }
         self.set(rule, marks, from..text.len(), SECRET);
-    }
-
-    fn search_json(&mut self, text: &[u8], marks: &mut [u8], level: u8) {
-        let outside = self.path.len();
-        let mut parents = Vec::<Parent>::new();
-        let mut tokens = Tokens::new(text);
-        let mut key = &[][..];
-        while let Some(token) = tokens.next() {
-            let content = text.get(token.range.clone()).unwrap_or_default();
-            if let Some(parent) = parents.last_mut() {
-                self.search_siblings(parent, (key, &token), text, marks, level);
-            }
-            let own_marks = marks.get_mut(token.range.clone()).unwrap_or_default();
-            match token.kind {
-                TokenKind::Open => {
-                    parents.push(Parent {
-                        path_bytes: self.path.len(),
-                        is_array: content == b"[",
-                        ..Parent::default()
-                    });
-                }
-                TokenKind::Close => {
-                    parents.pop();
-                    self.path.truncate(parents.last().map_or(outside, |parent| parent.path_bytes));
-                }
-                TokenKind::Key => {
-                    key = content;
-                    self.path.truncate(parents.last().map_or(outside, |parent| parent.path_bytes));
-                    self.search_string(content, own_marks, level);
-                    let named = match parents.last().and_then(|parent| parent.named) {
-                        Some(rule) if holds_value(key) => Some(rule),
-                        _ => None,
-                    };
-                    let by_key = self.enter(Escapes::Json.decode(content).as_deref().unwrap_or(content));
-                    let rule = by_key.and_then(|rule| {
-                        match tokens.clone().next().filter(|next| next.kind != TokenKind::Open) {
-                            Some(scalar) => self.rule_of_value(rule, text.get(scalar.range)?, ValueContext::Field),
-                            None => Some(rule),
-                        }
-                    });
-                    let rule = rule.or(named);
-                    if let Some((rule, value)) = rule.and_then(|rule| Some((rule, tokens.value()?))) {
-                        self.set_value(rule, marks, value, level);
-                    }
-                }
-                // A value that is masked whole needs no search.
-                TokenKind::String | TokenKind::Number if !own_marks.contains(&KEPT) => {}
-                TokenKind::String => self.search_string(content, own_marks, level),
-                TokenKind::Number => {
-                    let before = self.found;
-                    self.search_patterns(content, own_marks, level);
-                    if self.found > before {
-                        own_marks.fill(QUOTED + level);
-                    }
-                }
-                TokenKind::Bool | TokenKind::Null | TokenKind::Invalid => {}
-            }
-        }
-        self.path.truncate(outside);
-        for (number, rule) in self.rules.iter().enumerate() {
-            for pattern in rule.patterns.iter().filter(|pattern| pattern.is_custom) {
-                self.search_across_tokens(number, pattern, text, marks, level);
-            }
-        }
-    }
-
-    /// Masks a scalar whose key is the previous item of its array, or the `name` of its object.
-    fn search_siblings(
-        &mut self,
-        parent: &mut Parent,
-        entry: (&[u8], &Token),
-        text: &[u8],
-        marks: &mut [u8],
-        level: u8,
-    ) {
-        let (key, token) = entry;
-        let is_scalar = matches!(token.kind, TokenKind::String | TokenKind::Number);
-        let string = if token.kind == TokenKind::String { text.get(token.range.clone()) } else { None };
-        if parent.is_array {
-            if let Some(rule) = parent.named
-                && is_scalar
-            {
-                self.set_value(rule, marks, token.clone(), level);
-            }
-            parent.named = string.and_then(key_of_item).and_then(|name| self.rule_of_key(name));
-        } else if is_scalar && holds_value(key) {
-            parent.value = Some(token.clone());
-        } else if is_scalar && holds_name(key) {
-            parent.named = parent.named.or_else(|| self.rule_of_key(string.and_then(key_of_item)?));
-            if let Some((rule, value)) = parent.named.and_then(|rule| Some((rule, parent.value.take()?))) {
-                self.set_value(rule, marks, value, level);
-            }
-        }
-    }
-
-    fn search_string(&mut self, content: &[u8], marks: &mut [u8], level: u8) {
-        if !self.search_decoded(Escapes::Json, content, marks, level) {
-            self.search(content, marks, level + 1);
-        }
-    }
-
-    /// Applies a pattern such as `"pin":\s*\d+`, whose match begins outside of a value. The values that it touches are masked whole.
-    fn search_across_tokens(&mut self, rule: usize, pattern: &Pattern, text: &[u8], marks: &mut [u8], level: u8) {
-        let mut values = Tokens::new(text)
-            .filter(|token| matches!(token.kind, TokenKind::String | TokenKind::Number | TokenKind::Bool))
-            .peekable();
-        let mut from = 0;
-        for _ in 0..MASK_MATCHES_MAX {
-            let Some(found) = pattern.find_at(text, from) else { return };
-            if !self.may_reread(tail(text, found.whole.end)) {
-                break;
-            }
-            while values.next_if(|value| value.range.end <= found.whole.start).is_some() {}
-            if let Some(value) = values.next_if(|value| value.range.start <= found.whole.start) {
-                from = value.range.end;
-                continue;
-            }
-            from = found.whole.end.max(from + 1);
-            while let Some(value) = values.next_if(|value| value.range.start < found.secret.end) {
-                if value.range.end > found.secret.start {
-                    self.set_value(rule, marks, value, level);
-                }
-            }
-        }
-        for value in values {
-            self.set_value(rule, marks, value, level);
-        }
-    }
-
-    /// Returns the end of the value.
-    fn set_pair_value(&mut self, rule: usize, marks: &mut [u8], value: PairValue, level: u8) -> usize {
-        self.set(rule, marks, value.range.clone(), if value.needs_quotes { QUOTED + level } else { SECRET });
-        value.range.end
-    }
-
-    fn set_value(&mut self, rule: usize, marks: &mut [u8], value: Token, level: u8) {
-        match value.kind {
-            TokenKind::String | TokenKind::Key => self.set(rule, marks, value.range, SECRET),
-            TokenKind::Open | TokenKind::Number | TokenKind::Bool => self.set(rule, marks, value.range, QUOTED + level),
-            TokenKind::Null | TokenKind::Close | TokenKind::Invalid => {}
-        }
     }
 
     /// Marks and counts a secret, unless another search has found all of it.
@@ -458,6 +354,18 @@ impl<'a> Searcher<'a> {
             self.count(rule);
         }
     }
+}
+
+/// What the copies of a text may take at once under the default.
+pub(crate) fn decoded_bytes_max(text_bytes: usize) -> usize {
+    let all_levels = text_bytes * (usize::from(MASK_LEVELS_MAX) + 1);
+    all_levels.min(MASK_DEFAULT_DECODED_BYTES).max(2 * text_bytes)
+}
+
+/// The keys in an object, at any depth.
+fn keys_in(object: &[u8]) -> impl Iterator<Item = &[u8]> {
+    let pairs = std::iter::successors(next_pair(object, 0), |pair| next_pair(object, pair.separator + 1));
+    pairs.filter_map(|pair| object.get(pair.key))
 }
 
 /// Writes a text that [`Searcher::mark`] has marked, in pieces.

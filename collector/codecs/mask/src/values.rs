@@ -18,8 +18,20 @@ pub(crate) struct PairValue {
     pub(crate) needs_quotes: bool,
 }
 
+/// How far the value of `key: ` at the start of a line reaches.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum HeaderExtent {
+    Line,
+    /// As far as in the middle of a line.
+    Word,
+}
+
 impl Pair {
     pub(crate) fn value(&self, text: &[u8]) -> PairValue {
+        self.value_within(text, HeaderExtent::Line)
+    }
+
+    pub(crate) fn value_within(&self, text: &[u8], extent: HeaderExtent) -> PairValue {
         let is_colon = text.get(self.separator) == Some(&b':');
         let is_json = is_colon && head(text, self.separator).trim_ascii_end().ends_with(b"\"");
         let operator =
@@ -40,6 +52,7 @@ impl Pair {
         }
         let line_start = run_start(text, self.key.start, |byte| b" \t<>".contains(&byte));
         let is_header = is_colon
+            && extent == HeaderExtent::Line
             && start > after
             && matches!(head(text, line_start).last(), None | Some(b'\n'))
             && !text.get(self.key.clone()).unwrap_or_default().contains(&b'[');
@@ -57,13 +70,36 @@ impl Pair {
         PairValue { range: start..end, needs_quotes: is_json }
     }
 
-    /// The end of its value, if that is an object or a list as in `{…}`, `[…]` or `User(…)`.
+    /// The end of its value, if that is an object or a list as in `{…}`, `[…]` or `User(…)`, or a block of YAML.
     pub(crate) fn object_end(&self, text: &[u8]) -> Option<usize> {
+        if let Some(end) = self.yaml_block_end(text) {
+            return Some(end);
+        }
         let start = run_end(text, self.separator + 1, |byte| byte.is_ascii_whitespace() || byte == b'>');
         let open = run_end(text, start, is_key_byte);
         let open = open + usize::from(tail(text, open).starts_with(b" {"));
         let brackets = [*b"{}", *b"[]", *b"()"].into_iter().find(|[first, _]| text.get(open) == Some(first))?;
         Some(bracket_end(text, open, brackets))
+    }
+
+    /// The end of the lines that belong to a `key:` at the end of its line. The items of a list need not be indented.
+    fn yaml_block_end(&self, text: &[u8]) -> Option<usize> {
+        let line_end = run_end(text, self.separator + 1, is_blank);
+        if text.get(self.separator) != Some(&b':') || !text.get(line_end).copied().is_some_and(is_line_end) {
+            return None;
+        }
+        let line_start = run_start(text, self.key.start, |byte| !is_line_end(byte));
+        let column = run_end(text, line_start, |byte| is_blank(byte) || byte == b'-') - line_start;
+        let mut end = line_end;
+        loop {
+            let content = run_end(text, end, |byte| byte.is_ascii_whitespace());
+            let indent = content - run_start(text, content, is_blank);
+            let is_item = indent == column && tail(text, content).starts_with(b"- ");
+            if content == text.len() || (indent <= column && !is_item) {
+                return (end > line_end).then_some(end);
+            }
+            end = run_end(text, content, |byte| !is_line_end(byte));
+        }
     }
 
     /// The content of the string at `start`, which may have a prefix as in `u'a'` or `string(1) "a"`.
@@ -230,7 +266,7 @@ fn bracket_end(text: &[u8], start: usize, [open, close]: [u8; 2]) -> usize {
 }
 
 /// True when the next member of a printed object begins here: `'key':`, or `key: ` with its space.
-fn begins_member(text: &[u8], start: usize) -> bool {
+pub(crate) fn begins_member(text: &[u8], start: usize) -> bool {
     let is_quoted = text.get(start).copied().is_some_and(is_quote);
     let key = start + usize::from(is_quoted);
     let end = run_end(text, key, is_key_byte);

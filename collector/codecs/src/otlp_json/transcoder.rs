@@ -30,6 +30,8 @@ pub struct JsonNotes {
     pub warnings: Vec<String>,
     /// Strings in which half a surrogate pair became U+FFFD.
     pub replaced_texts: u32,
+    /// It has a field that this version does not know. Only the JSON has its value.
+    pub has_unknown_field: bool,
 }
 
 /// Appends the request in `json` to `out` as protobuf, at most [`growth_max`] times as long.
@@ -487,6 +489,7 @@ impl<'a> Transcoder<'a, '_> {
 
     /// Skips a field that this version does not know.
     fn pass_over(&mut self, key: &[u8]) -> Outcome {
+        self.notes.has_unknown_field = true;
         if self.misspelt.is_none() {
             self.misspelt = names::warning_about(key, self.signal);
         }

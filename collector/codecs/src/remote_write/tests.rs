@@ -334,8 +334,15 @@ fn masking_tells_the_uses_of_a_symbol_apart_and_keeps_histograms_and_start_times
     ];
     let body = expanded(&second_version(&["", "__name__", "up", "token"], vec![parts]));
     let rule = MaskRule::new(&[], &["token"], &[]).unwrap();
-    let job =
-        MaskJob { form: RequestForm::RemoteWrite, rules: &[&rule], left_out: &[1], bytes_max: 1 << 16, tagger: None };
+    let job = MaskJob {
+        form: RequestForm::RemoteWrite,
+        rules: &[&rule],
+        left_out: &[1],
+        bytes_max: 1 << 16,
+        tagger: None,
+        suspects: None,
+        received: None,
+    };
     let want =
         ["up/[masked] 1..8 0", "up/[masked] 4..9 Unknown 2 0 1..2:2", "up/[masked] # {\"token\": \"[masked]\"} 0 8"];
     assert_eq!(lines(&mask_request(&body, &job).unwrap().message), want);

@@ -1,5 +1,6 @@
 //! Turns a request into a durable entry: validate it, reserve memory, check the quota, mask, append, answer.
 
+mod default_masking;
 mod masking;
 mod message;
 
@@ -380,6 +381,7 @@ impl Ingest {
         let IngestRequest { tenant, mut format, mut coding, mut raw, plain, mut reservation } = request;
         let mut plain_bytes = plain.len() as u64;
         let limits = self.limits(tenant, received_at);
+        let mut has_unread_suspect = false;
         let (mut message, mut validation, json_remarks) = match format {
             Format::Protobuf | Format::RemoteWrite => {
                 let validation = self.validate(format, &plain, &limits, received_at, &mut reservation)?;
@@ -405,6 +407,8 @@ impl Ingest {
                 let mut message = Vec::new();
                 let notes = codecs::otlp_json::to_protobuf(&plain, &limits, &mut message);
                 let notes = notes.map_err(|error| self.mask_error(error))?;
+                let has_unread = notes.has_unknown_field || !notes.warnings.is_empty();
+                has_unread_suspect = has_unread && mask::Suspects::find(&plain).is_some();
                 drop(plain);
                 reservation.shrink_to(held);
                 let mut validation = self.validate(format, &message, &limits, received_at, &mut reservation)?;
@@ -453,6 +457,13 @@ impl Ingest {
         // What rules record is made of data that has been masked and charged.
         let is_recorded = protocol == Protocol::Rule;
         let rules = if is_recorded { None } else { self.rules(tenant) };
+        let rules = match rules {
+            Some(rules) if !has_unread_suspect => {
+                rules.if_needed(self.request_form(format, protocol), &message, &validation, &mut reservation)?
+            }
+            // A field of JSON that was not read would stay in the entry.
+            rules => rules,
+        };
         if rules.is_none() {
             let held = reservation.bytes();
             self.grow(&mut reservation, held + validation.decoding_bytes)?;

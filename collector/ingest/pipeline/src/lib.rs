@@ -5,7 +5,7 @@
 //! - the verdict on its records is decided before that, from the bytes and the limits alone, and is stored in the
 //!   entry, so a replay reaches the verdict that was acknowledged. The verdict on points beyond a limit of series
 //!   follows in a second entry (`series_limit.rs`);
-//! - for a tenant with rules for masking or dropping, the entry holds the masked request, not the one that came;
+//! - where masking or a rule changes a request, the entry holds the masked request, not the one that came;
 //! - records reach the store in the order of their entries, before and after a restart;
 //! - the memory of a request is reserved before it is admitted, so only new series are dropped for memory after
 //!   that;

@@ -65,7 +65,7 @@ pub const QUOTA_BURST_SECONDS: u64 = 10;
 pub const MASK_GROWTH_MAX: u64 = 16;
 /// What a masked request may grow by in any case.
 pub const MASK_SPARE_BYTES: u64 = 8 * KIB;
-/// Longer bodies are masked off the event loop: they take over half a millisecond.
+/// With more than the default preset, longer bodies are masked off the event loop: they take over half a millisecond.
 pub const MASK_INLINE_BYTES_MAX: u64 = 16 * KIB;
 /// Most tenants in a data directory. Each costs an entry in memory; ids are never reused.
 pub const TENANTS_MAX: usize = 65_536;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 /// The rules of all tenants.
 #[derive(Debug, Clone)]
 pub struct MaskSettings {
-    /// What is masked.
+    /// What is masked. The default preset comes last.
     pub masks: Vec<NamedRule>,
     /// The random key of the tags in masked labels. It is never written, so a tag tells nothing about its secret.
     pub tag_key: RandomState,

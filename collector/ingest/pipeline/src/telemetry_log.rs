@@ -273,6 +273,11 @@ impl TelemetryLog {
         }
     }
 
+    /// True if entries are forwarded, or published to a bucket.
+    pub(crate) fn has_remote_readers(&self) -> bool {
+        self.outbox.get().is_some() || !self.positions().readers.is_empty()
+    }
+
     pub(crate) fn positions(&self) -> MutexGuard<'_, Positions> {
         self.positions.lock()
     }

@@ -26,9 +26,12 @@ pub(crate) const INCIDENT_FIELDS_MAX: usize = 32;
 pub(crate) const INCIDENT_VALUES_MAX: usize = 5_000;
 /// The lengths of such values. Shorter ones would match everywhere.
 pub(crate) const INCIDENT_VALUE_BYTES: std::ops::RangeInclusive<usize> = 4..=128;
-/// The most secrets found by presets that are also masked in other places.
-pub(crate) const INCIDENT_SECRETS_MAX: usize = 2_000;
-/// The shortest such secret.
+/// The memory of the secrets that presets find, which are also masked in other places: about 60,000 short ones. A file with more is
+/// refused. They are held twice, within [`INCIDENT_WORK_BYTES`].
+pub(crate) const INCIDENT_SECRETS_BYTES_MAX: usize = 7 << 20;
+/// The shortest such secret. The summary tells of a shorter one.
+pub(crate) const INCIDENT_SHORT_SECRET_BYTES_MIN: usize = 3;
+/// The shortest one that is masked within other words too.
 pub(crate) const INCIDENT_SECRET_BYTES_MIN: usize = 6;
 /// The shortest one that has only letters. Most shorter ones are ordinary words.
 pub(crate) const INCIDENT_SECRET_WORD_BYTES_MIN: usize = 8;

@@ -4,18 +4,19 @@
 
 use crate::limits::{
     INCIDENT_FIELDS_MAX, INCIDENT_LONG_NUMBER_DIGITS, INCIDENT_MEMBER_BYTES_MAX, INCIDENT_SECRET_BYTES_MIN,
-    INCIDENT_SECRET_WORD_BYTES_MIN, INCIDENT_SECRETS_MAX, INCIDENT_VALUE_BYTES, INCIDENT_VALUES_MAX,
+    INCIDENT_SECRET_WORD_BYTES_MIN, INCIDENT_SECRETS_BYTES_MAX, INCIDENT_SHORT_SECRET_BYTES_MIN, INCIDENT_VALUE_BYTES,
+    INCIDENT_VALUES_MAX,
 };
 use crate::summary::MaskedCount;
-use basics::Timestamp;
+use basics::{ErrorClass, Timestamp};
 use mask::{
-    MARKER, MaskError, MaskJob, MaskRule, Preset, RequestForm, mask_request, mask_text, secrets_in_request,
+    MARKER, MaskError, MaskJob, MaskRule, Occurrence, Preset, RequestForm, mask_request, mask_text, secrets_in_request,
     secrets_in_text,
 };
 use serde_json::{Value as Json, json};
 use service::ApiError;
 use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, RandomState};
 
 const PRESETS: [(Preset, &str); 4] = [
@@ -24,11 +25,15 @@ const PRESETS: [(Preset, &str); 4] = [
     (Preset::CardNumbers, "card_numbers"),
     (Preset::KoreanResidentNumbers, "korean_resident_numbers"),
 ];
-/// This many values fit the size limit of one regular expression.
-const VALUES_PER_PATTERN: usize = 200;
+/// The memory of a value besides its bytes.
+const VALUE_OVERHEAD_BYTES: usize = 96;
+/// These words stand before a secret, or in its place.
+const NO_SECRETS: [&str; 8] = ["basic", "bearer", "digest", "token", "secret", "hidden", "masked", "unknown"];
 
 pub(crate) struct Masker {
     rules: Vec<(MaskRule, MaskedCount)>,
+    /// Finds the secrets that leave no doubt, which are followed even if they are short.
+    sure: Option<MaskRule>,
     /// The key of the tags. It is never written, so a tag cannot be used to check a guess.
     tags: RandomState,
     values: Values,
@@ -38,19 +43,24 @@ pub(crate) struct Masker {
 /// The values to mask everywhere.
 #[derive(Default)]
 struct Values {
-    texts: BTreeSet<String>,
-    /// How many of them the presets have found. They have a limit of their own, so that they crowd out no chosen field.
-    secret_count: usize,
+    texts: BTreeMap<String, Occurrence>,
+    /// How many of them are of chosen fields.
+    field_count: usize,
+    /// The memory of those that the presets have found. They have a limit of their own, so that they crowd out no chosen field.
+    secret_bytes: usize,
     has_missed_some: bool,
+    has_short_secret: bool,
 }
 
 impl Values {
     fn add(&mut self, text: &str) {
-        if text.is_empty() || self.texts.contains(text) {
+        if text.is_empty() || self.texts.contains_key(text) {
             return;
         }
-        if INCIDENT_VALUE_BYTES.contains(&text.len()) && self.texts.len() - self.secret_count < INCIDENT_VALUES_MAX {
-            self.texts.insert(text.to_owned());
+        if INCIDENT_VALUE_BYTES.contains(&text.len()) && self.field_count < INCIDENT_VALUES_MAX {
+            let occurrence = if is_short_number(text) { Occurrence::WholeWord } else { Occurrence::Anywhere };
+            self.texts.insert(text.to_owned(), occurrence);
+            self.field_count += 1;
         } else {
             self.has_missed_some = true;
         }
@@ -61,21 +71,48 @@ impl Values {
         if secret.contains(MARKER.trim_end_matches(']')) {
             return;
         }
-        self.add_secret_part(secret);
+        let is_word = secret.bytes().all(|byte| byte.is_ascii_alphabetic());
+        let is_plain = NO_SECRETS.iter().any(|word| secret.eq_ignore_ascii_case(word));
+        if !self.add_long_secret(secret) && !is_plain {
+            // Many words of four letters, such as `test`, are in every file.
+            self.add_short_secret(secret, INCIDENT_SHORT_SECRET_BYTES_MIN + if is_word { 2 } else { 1 });
+        }
         // A header holds its secret after a scheme, or among other cookies.
         for word in secret.split([' ', ';', '=', ',']) {
             let is_alphabetic = word.bytes().all(|byte| byte.is_ascii_alphabetic());
             if !is_alphabetic {
-                self.add_secret_part(word);
+                self.add_long_secret(word);
             }
         }
     }
 
-    fn add_secret_part(&mut self, part: &str) {
+    /// Adds a secret that leaves no doubt, even if it is short.
+    fn add_sure_secret(&mut self, secret: &str) {
+        if secret.len() < INCIDENT_SECRET_WORD_BYTES_MIN
+            && !NO_SECRETS.iter().any(|word| secret.eq_ignore_ascii_case(word))
+        {
+            self.add_short_secret(secret, INCIDENT_SHORT_SECRET_BYTES_MIN);
+        }
+    }
+
+    /// A short secret may be a part of any word, so it counts only as a whole one.
+    fn add_short_secret(&mut self, secret: &str, bytes_min: usize) {
+        if !secret.contains(char::is_alphanumeric) || self.texts.contains_key(secret) {
+            return;
+        }
+        if secret.len() < bytes_min {
+            self.has_short_secret = true;
+        } else {
+            self.insert_secret(secret, Occurrence::WholeWord);
+        }
+    }
+
+    /// False if the secret is too short to be masked within other words.
+    fn add_long_secret(&mut self, part: &str) -> bool {
         let is_word = part.bytes().all(|byte| byte.is_ascii_alphabetic());
         let bytes_min = if is_word { INCIDENT_SECRET_WORD_BYTES_MIN } else { INCIDENT_SECRET_BYTES_MIN };
         if part.len() < bytes_min || !part.contains(char::is_alphanumeric) {
-            return;
+            return false;
         }
         // A long token is followed in pieces of about equal length.
         let piece_bytes = part.len().div_ceil(part.len().div_ceil(*INCIDENT_VALUE_BYTES.end()));
@@ -83,11 +120,17 @@ impl Values {
         while rest.len() >= INCIDENT_SECRET_BYTES_MIN {
             let (piece, after) = rest.split_at(rest.ceil_char_boundary(piece_bytes));
             rest = after;
-            if self.secret_count < INCIDENT_SECRETS_MAX {
-                self.secret_count += usize::from(self.texts.insert(piece.to_owned()));
-            } else if !self.texts.contains(piece) {
-                self.has_missed_some = true;
-            }
+            self.insert_secret(piece, Occurrence::Anywhere);
+        }
+        true
+    }
+
+    fn insert_secret(&mut self, secret: &str, occurrence: Occurrence) {
+        if let Some(known) = self.texts.get_mut(secret) {
+            *known = occurrence.min(*known);
+        } else if self.secret_bytes <= INCIDENT_SECRETS_BYTES_MAX {
+            self.secret_bytes += secret.len() + VALUE_OVERHEAD_BYTES;
+            self.texts.insert(secret.to_owned(), occurrence);
         }
     }
 }
@@ -99,8 +142,9 @@ impl Masker {
             return Err(ApiError::parameter("mask", format!("at most {INCIDENT_FIELDS_MAX} fields can be masked")));
         }
         let is_collecting = !keeps_secrets || !fields.is_empty();
+        let sure = if keeps_secrets { None } else { MaskRule::new(&[Preset::Credentials], &[], &[]).ok() };
         let mut masker =
-            Masker { rules: Vec::new(), tags: RandomState::new(), values: Values::default(), is_collecting };
+            Masker { rules: Vec::new(), sure, tags: RandomState::new(), values: Values::default(), is_collecting };
         if !keeps_secrets {
             for (preset, name) in PRESETS {
                 masker.add("preset", name, MaskRule::new(&[preset], &[], &[]))?;
@@ -134,6 +178,10 @@ impl Masker {
         self.values.has_missed_some
     }
 
+    pub(crate) fn has_short_secret(&self) -> bool {
+        self.values.has_short_secret
+    }
+
     pub(crate) fn counts(&self) -> Vec<MaskedCount> {
         self.rules.iter().map(|(_, shown)| shown.clone()).collect()
     }
@@ -147,6 +195,7 @@ impl Masker {
     pub(crate) fn collect_text(&mut self, text: &str) {
         let mut values = std::mem::take(&mut self.values);
         secrets_in_text(&self.rules(|kind| kind == "field"), text, &mut |value| values.add(value));
+        secrets_in_text(&Vec::from_iter(&self.sure), text, &mut |secret| values.add_sure_secret(secret));
         secrets_in_text(&self.rules(|kind| kind == "preset"), text, &mut |secret| values.add_secret(secret));
         self.values = values;
     }
@@ -154,13 +203,13 @@ impl Masker {
     /// Remembers the secrets and the values of chosen fields in a request.
     pub(crate) fn collect(&mut self, form: RequestForm, request: &[u8], left_out: &[u32]) -> Result<(), MaskError> {
         let mut values = std::mem::take(&mut self.values);
-        let search = |wanted: &str, report: &mut dyn FnMut(&str)| {
-            let rules = self.rules(|kind| kind == wanted);
-            let job = MaskJob { form, rules: &rules, left_out, bytes_max: INCIDENT_MEMBER_BYTES_MAX, tagger: None };
+        let search = |rules: Vec<&MaskRule>, report: &mut dyn FnMut(&str)| {
+            let job = MaskJob { left_out, ..MaskJob::new(form, &rules, 0) };
             if rules.is_empty() { Ok(()) } else { secrets_in_request(request, &job, report) }
         };
-        let outcome = search("field", &mut |value| values.add(value))
-            .and_then(|()| search("preset", &mut |secret| values.add_secret(secret)));
+        let outcome = search(self.rules(|kind| kind == "field"), &mut |value| values.add(value))
+            .and_then(|()| search(Vec::from_iter(&self.sure), &mut |secret| values.add_sure_secret(secret)))
+            .and_then(|()| search(self.rules(|kind| kind == "preset"), &mut |secret| values.add_secret(secret)));
         self.values = values;
         outcome
     }
@@ -171,13 +220,19 @@ impl Masker {
         if self.values.texts.is_empty() {
             return Ok(());
         }
-        // In reverse order a value comes before its prefixes, so the longest one matches.
-        let (short, others): (Vec<_>, Vec<_>) =
-            self.values.texts.iter().rev().partition(|value| is_short_number(value));
-        let patterns = others.chunks(VALUES_PER_PATTERN).map(alternation);
-        let patterns: Vec<String> = patterns.chain(short.chunks(VALUES_PER_PATTERN).map(word_alternation)).collect();
-        let patterns: Vec<&str> = patterns.iter().map(String::as_str).collect();
-        self.add("values", "", MaskRule::new(&[], &[], &patterns))
+        if self.values.secret_bytes > INCIDENT_SECRETS_BYTES_MAX {
+            let message =
+                "the incident cannot be saved: it has too many different secrets to mask; choose a shorter range";
+            return Err(ApiError::new(ErrorClass::Invalid, message));
+        }
+        let mut spellings = BTreeMap::new();
+        for (value, occurrence) in &self.values.texts {
+            // A form in a URL writes a space as `+`.
+            for spelling in [value.clone(), value.replace('+', " "), value.replace(' ', "+")] {
+                spellings.insert(spelling.into_bytes(), *occurrence);
+            }
+        }
+        self.add("values", "", Ok::<_, String>(MaskRule::from_values(spellings)))
     }
 
     pub(crate) fn text(&self, text: &str) -> String {
@@ -206,7 +261,8 @@ impl Masker {
         }
         let integer = otlp["intValue"].as_str().map(str::to_owned);
         let number = integer.or_else(|| Some(otlp["doubleValue"].as_f64()?.to_string()));
-        if let Some(number) = number.filter(|number| !is_short_number(number) && self.values.texts.contains(number)) {
+        if let Some(number) = number.filter(|number| !is_short_number(number) && self.values.texts.contains_key(number))
+        {
             *otlp = json!({ "stringValue": number });
         } else if let Json::Array(items) = otlp {
             for item in items.iter_mut() {
@@ -228,8 +284,7 @@ impl Masker {
     ) -> Result<Vec<u8>, MaskError> {
         let tagger = |secret: &[u8]| self.tags.hash_one(as_text(secret));
         let rules = self.rules(|_| true);
-        let job =
-            MaskJob { form, rules: &rules, left_out, bytes_max: INCIDENT_MEMBER_BYTES_MAX, tagger: Some(&tagger) };
+        let job = MaskJob { left_out, tagger: Some(&tagger), ..MaskJob::new(form, &rules, INCIDENT_MEMBER_BYTES_MAX) };
         let masked = mask_request(request, &job)?;
         for ((_, shown), count) in self.rules.iter_mut().zip(masked.counts) {
             shown.count += count;
@@ -242,21 +297,6 @@ impl Masker {
 fn is_time_parameter(part: &str) -> bool {
     let time = part.strip_prefix("start=").or_else(|| part.strip_prefix("end="));
     time.is_some_and(|time| Timestamp::parse_rfc3339(&time.replace("%3A", ":").replace("%2B", "+")).is_some())
-}
-
-/// Like `alternation`, but matches whole words only.
-///
-/// A short number counts only as a word. A match uses up the `_` that ends it, so it includes the numbers that follow.
-fn word_alternation(values: &[&String]) -> String {
-    format!(r"(?-u:\b|_)(?<secret>(?:{})(?:_[0-9]+)*)(?-u:\b|_)", alternation(values))
-}
-
-/// Builds a regex for any of the values, in which a space and `+` are alike.
-///
-/// A form in a URL writes a space as `+`.
-fn alternation(values: &[&String]) -> String {
-    let spellings = values.iter().map(|value| regex::escape(&value.replace('+', " ")).replace(' ', "[ +]"));
-    spellings.collect::<Vec<_>>().join("|")
 }
 
 /// The secret of an attribute is an encoded `AnyValue`. Its tag must be that of the same string or integer in a text or label.
@@ -282,3 +322,6 @@ fn is_short_number(value: &str) -> bool {
 fn masks_key(rules: &[&MaskRule], key: &str) -> bool {
     !mask_text(rules, &json!({ key: "probe" }).to_string()).ends_with("\"probe\"}")
 }
+
+#[cfg(test)]
+mod tests;

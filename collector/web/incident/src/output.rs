@@ -58,6 +58,9 @@ impl Output<'_> {
         if self.masker.has_missed_values() {
             lacks.push("masking in free text for some values of the chosen fields: too short, long or many".to_owned());
         }
+        if self.masker.has_short_secret() {
+            lacks.push("masking in free text for secrets that are too short to tell from other words".to_owned());
+        }
         lacks
     }
 }

@@ -104,7 +104,7 @@ pub(crate) fn limits(member: Member) -> RecordLimits {
         signal: match member.form() {
             RequestForm::Otlp(signal) => signal,
             RequestForm::RemoteWrite => Telemetry::Metrics,
-            RequestForm::Loki => Telemetry::Logs,
+            RequestForm::Loki | RequestForm::Syslog => Telemetry::Logs,
             RequestForm::Zipkin => Telemetry::Spans,
         },
         records_max: RECORDS_MAX,
@@ -118,7 +118,7 @@ pub(crate) fn limits(member: Member) -> RecordLimits {
 
 pub(crate) fn validate(member: Member, request: &[u8]) -> Result<RequestVerdict, CodecError> {
     match member.form() {
-        RequestForm::Otlp(_) | RequestForm::Loki | RequestForm::Zipkin => {
+        RequestForm::Otlp(_) | RequestForm::Loki | RequestForm::Syslog | RequestForm::Zipkin => {
             records::validate(request, &limits(member), Timestamp(0)).map(RequestVerdict)
         }
         RequestForm::RemoteWrite => remote_write::validate(request, &limits(member)).map(RequestVerdict),

@@ -19,7 +19,19 @@ const CARD: &str = "4111111111111111";
 const LOGS: RequestForm = RequestForm::Otlp(Telemetry::Logs);
 
 fn masked(form: RequestForm, body: &[u8], left_out: &[u32]) -> MaskedRequest {
-    mask_request(body, &MaskJob { form, rules: &[&presets()], left_out, bytes_max: 1 << 16, tagger: None }).unwrap()
+    mask_request(
+        body,
+        &MaskJob {
+            form,
+            rules: &[&presets()],
+            left_out,
+            bytes_max: 1 << 16,
+            tagger: None,
+            suspects: None,
+            received: None,
+        },
+    )
+    .unwrap()
 }
 
 fn pair(key: &str, value: Value) -> KeyValue {
@@ -254,6 +266,8 @@ fn tags_keep_series_apart_and_can_be_skipped() {
             left_out: &[],
             bytes_max: 1 << 16,
             tagger: Some(&|secret: &[u8]| (u64::from(secret[0]) + seed) << 16),
+            suspects: None,
+            received: None,
         };
         mask_request(&series(&[("a", &[2]), ("b", &[2])]), &job).unwrap().message
     };
@@ -268,7 +282,8 @@ fn tags_keep_series_apart_and_can_be_skipped() {
 
 #[test]
 fn the_output_stays_within_its_limit() {
-    let job = MaskJob { form: LOGS, rules: &[&presets()], left_out: &[], bytes_max: 5_000, tagger: None };
+    let rules = [&presets()];
+    let job = MaskJob::new(LOGS, &rules, 5_000);
     assert_eq!(mask_request(&logs(CARD, &[&[1, 2, 3]]), &job).unwrap_err(), MaskError::TooLong);
 }
 

@@ -15,12 +15,12 @@ use prost::Message;
 use serde_json::{Value, json};
 use std::sync::LazyLock;
 
-const LOGS: RequestForm = RequestForm::Otlp(Telemetry::Logs);
+pub(super) const LOGS: RequestForm = RequestForm::Otlp(Telemetry::Logs);
 
 static RULE: LazyLock<MaskRule> =
     LazyLock::new(|| MaskRule::new(&[Preset::Tokens, Preset::Passwords], &["address", "user.email"], &[]).unwrap());
 
-const HARMLESS_KEYS: [&str; 7] = ["order", "street", "user", "email", "kind", "api", "addressee"];
+const HARMLESS_KEYS: [&str; 7] = ["order", "street", "user", "email", "shelf", "api", "addressee"];
 const SECRET_KEYS: [&str; 5] = ["address", "credentials", "password", "api_key", "refreshToken"];
 
 /// A value, and the keys that lead to it.
@@ -79,10 +79,18 @@ fn object_attributes(object: &Value) -> Vec<KeyValue> {
         .collect()
 }
 
-fn otlp(record: LogRecord) -> Vec<u8> {
+pub(super) fn otlp(record: LogRecord) -> Vec<u8> {
     let scope = ScopeLogs { log_records: vec![record], ..ScopeLogs::default() };
     let resource = ResourceLogs { scope_logs: vec![scope], ..ResourceLogs::default() };
     ExportLogsServiceRequest { resource_logs: vec![resource] }.encode_to_vec()
+}
+
+pub(super) fn attribute(key: &str, text: &str) -> KeyValue {
+    KeyValue { key: key.into(), value: Some(to_any_value(&json!(text))), ..KeyValue::default() }
+}
+
+pub(super) fn record_with(body: &str, attributes: Vec<KeyValue>) -> LogRecord {
+    LogRecord { body: Some(to_any_value(&json!(body))), attributes, ..LogRecord::default() }
 }
 
 fn otlp_body(body: &Value) -> Vec<u8> {
@@ -95,12 +103,12 @@ fn translated(translate: impl FnOnce(&mut RequestBuilder)) -> Vec<u8> {
     out.finish()
 }
 
-fn bulk(document: &Value) -> Vec<u8> {
+pub(super) fn bulk(document: &Value) -> Vec<u8> {
     let body = format!("{{\"create\":{{}}}}\n{document}\n");
     translated(|out| drop(elasticsearch::from_bulk(body.as_bytes(), "shop", out).unwrap()))
 }
 
-fn file(line: &str) -> Vec<u8> {
+pub(super) fn file(line: &str) -> Vec<u8> {
     translated(|out| {
         let mut file =
             LogFile::new(Origin::new("shop.log", None, Vec::new()), FileSettings::in_zone(Zone::Utc), None, 0);
@@ -109,12 +117,12 @@ fn file(line: &str) -> Vec<u8> {
     })
 }
 
-fn loki_push(labels: &Value, metadata: &Value) -> Vec<u8> {
+pub(super) fn loki_push(labels: &Value, metadata: &Value) -> Vec<u8> {
     let push = json!({ "streams": [{ "stream": labels, "values": [["1800000000000000001", "paid", metadata]] }] });
     translated(|out| loki::from_json(push.to_string().as_bytes(), out).unwrap())
 }
 
-fn zipkin_span(key: &str, value: Value) -> Vec<u8> {
+pub(super) fn zipkin_span(key: &str, value: Value) -> Vec<u8> {
     let spans = json!([{ "traceId": "1".repeat(32), "id": "1".repeat(16), "name": "pay", "timestamp": 1, key: value }]);
     translated(|out| zipkin::from_json(spans.to_string().as_bytes(), out).unwrap())
 }
@@ -125,7 +133,10 @@ fn syslog_message(leaves: &[Leaf], suffix: &str) -> Vec<u8> {
         [first, rest @ ..] if !rest.is_empty() => format!("[{first}{suffix} {}=\"{}\"]", rest.join("."), leaf.value),
         path => format!("[fields{suffix} {}=\"{}\"]", path.concat(), leaf.value),
     };
-    let frame = format!("<14>1 - web-1 shop - - {} paid", leaves.iter().map(element).collect::<String>());
+    syslog_frame(&format!("<14>1 - web-1 shop - - {} paid", leaves.iter().map(element).collect::<String>()))
+}
+
+pub(super) fn syslog_frame(frame: &str) -> Vec<u8> {
     let mut batch = MessageBatch::default();
     batch.push(frame.as_bytes(), [10, 0, 0, 9].into());
     translated(|out| batch.translate(&SenderZones::new(SenderZone::Detected(Zone::Utc)), out).unwrap())
@@ -180,9 +191,7 @@ proptest! {
     fn every_way_in_masks_the_same_values(leaves in any_leaves(), depth in 0..4_usize) {
         let wanted: Vec<&str> = leaves.iter().filter(|leaf| !leaf.is_secret).map(|leaf| &*leaf.value).collect();
         for (way, form, request) in requests(&leaves, depth) {
-            let job = MaskJob { form, rules: &[&RULE], left_out: &[], bytes_max: 1 << 16, tagger: None };
-            let masked = mask_request(&request, &job).unwrap().message;
-            let masked = String::from_utf8_lossy(&masked);
+            let masked = masked_text(&RULE, form, &request);
             let kept: Vec<&str> = leaves.iter().map(|leaf| &*leaf.value).filter(|value| masked.contains(value)).collect();
             prop_assert_eq!(&kept, &wanted, "{}: {:?}", way, masked);
         }
@@ -194,8 +203,66 @@ fn a_label_of_loki_that_describes_a_secret_is_kept_unless_the_operator_named_it(
     let kept = ["pass_rate", "cookie_consent", "secret_name", "auth_token_expires_at", "llm_token_count_prompt"];
     for key in kept.into_iter().chain(["address_name", "credentials_street", "token_count_password"]) {
         let request = loki_push(&json!({ "app": "shop" }), &json!({ key: "v1x" }));
-        let job = MaskJob { form: RequestForm::Loki, rules: &[&RULE], left_out: &[], bytes_max: 1 << 16, tagger: None };
-        let masked = mask_request(&request, &job).unwrap().message;
-        assert_eq!(String::from_utf8_lossy(&masked).contains("v1x"), kept.contains(&key), "{key}");
+        assert_eq!(masked_text(&RULE, RequestForm::Loki, &request).contains("v1x"), kept.contains(&key), "{key}");
     }
+}
+
+fn masked_text(rule: &MaskRule, form: RequestForm, request: &[u8]) -> String {
+    let masked = mask_request(request, &MaskJob::new(form, &[rule], 1 << 16)).unwrap();
+    String::from_utf8_lossy(&masked.message).into_owned()
+}
+
+#[test]
+fn a_label_of_loki_that_only_begins_like_a_secret_is_kept() {
+    let is_kept = |key: &str, value: &str| {
+        masked_text(&RULE, RequestForm::Loki, &loki_push(&json!({ key: value }), &json!({}))).contains(value)
+    };
+    assert!(
+        is_kept("token_kind", "oauth2") && is_kept("token_source", "header") && is_kept("secret_namespace", "shop-2")
+    );
+    assert!(!is_kept("password_old", "letmein") && !is_kept("token_source", "a1B2c3"));
+}
+
+#[test]
+fn the_default_holds_on_every_way_in() {
+    let leaf =
+        |path: &[&'static str], value: &str, is_secret| Leaf { path: path.to_vec(), value: value.into(), is_secret };
+    let leaves = [
+        leaf(&["db", "password"], "v1x", true),
+        leaf(&["request", "headers", "authorization"], "v2x", true),
+        leaf(&["db", "url"], "redis://:v3x@cache", true),
+        leaf(&["secret", "name"], "v4x", false),
+        leaf(&["page", "token"], "aB3dE6gH9jK2mN5pQ8sT", false),
+        leaf(&["setting", "name"], "DB_PASSWORD", false),
+        leaf(&["setting", "value"], "v5x", true),
+    ];
+    for depth in 0..3 {
+        for (way, form, request) in requests(&leaves, depth) {
+            let masked = super::credentials::by_default(form, &request).unwrap();
+            for leaf in &leaves {
+                assert_eq!(masked.contains(&leaf.value), !leaf.is_secret, "{way}, {}: {masked:?}", leaf.value);
+            }
+        }
+    }
+}
+
+#[test]
+fn an_exception_holds_within_a_map_of_attributes() {
+    let rule = MaskRule::new(&[Preset::Tokens], &[], &[]).unwrap().except(&["token.type"], &[]).unwrap();
+    let attributes = object_attributes(&json!({ "token": { "id": "v1x", "type": "v2x" }, "zone": "v3x" }));
+    let masked = masked_text(&rule, LOGS, &otlp(record_with("paid", attributes)));
+    assert_eq!(["v1x", "v2x", "v3x"].map(|value| masked.contains(value)), [false, true, true]);
+}
+
+#[test]
+fn a_resident_number_that_reads_as_a_time_is_masked_unless_it_is_near_or_named_one() {
+    let rule = MaskRule::new(&[Preset::KoreanResidentNumbers], &[], &[]).unwrap();
+    let is_kept = |body: &str| {
+        let record = LogRecord { time_unix_nano: 1_801_013_000_000_000_000, ..record_with(body, Vec::new()) };
+        masked_text(&rule, LOGS, &otlp(record)).contains(body)
+    };
+    assert!(!is_kept(r#"{"child":"1703153123450"}"#) && !is_kept("enrolled 1703153123450"));
+    assert!(
+        is_kept(r#"{"createdAt":1703153123450}"#) && is_kept("since=1703153123450") && is_kept("seen 1801013234567")
+    );
 }

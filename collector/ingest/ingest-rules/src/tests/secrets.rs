@@ -16,7 +16,8 @@ fn stored(steps: &str, text: &str, attributes: &[(&str, &str)]) -> String {
         let outcome = apply(&rules, &request, &context.validate(&request).unwrap(), context).unwrap();
         assert_eq!(outcome.counts[0].problem, None, "{steps}");
         let form = RequestForm::Otlp(Telemetry::Logs);
-        let job = MaskJob { form, rules: &[&mask], left_out: &[], bytes_max: 1 << 20, tagger: None };
+        let rules = [&mask];
+        let job = MaskJob::new(form, &rules, 1 << 20);
         let masked = mask_request(&outcome.changed.unwrap().0, &job).unwrap();
         format!("{:?}", shown_records(&[], &masked.message, context).unwrap().0[0])
     })

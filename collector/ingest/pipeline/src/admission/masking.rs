@@ -1,7 +1,8 @@
 //! Applies the operator's rules to a request before it becomes an entry: first the ingestion rules, and then masking.
 //!
 //! Always true:
-//! - for a tenant with masking, nothing of the request as it came is written, not even its hash;
+//! - nothing of a request with a secret is written as it came, not even its hash. With rules beyond the default, that holds for
+//!   every request;
 //! - rejected and dropped records are left out of the masked request, and the entry only counts them;
 //! - a request that cannot be masked is refused;
 //! - an ingestion rule sees a record as a search does, except that its secrets are not masked yet, and that a level which
@@ -10,6 +11,7 @@
 //! Start at [`TenantRules::apply`].
 
 use crate::admission::Ingest;
+use crate::admission::default_masking::{Credentials, rejected_ordinals};
 use crate::entry::OmittedRecords;
 use crate::error::IngestError;
 use crate::ledger::{AccountView, Protocol, RuleCounts};
@@ -25,7 +27,9 @@ use codecs::inflate::Coding;
 use codecs::otlp::records::{RecordLimits, Validation};
 use filter::QueryGuard;
 use ingest_rules::{ActiveRules, ApplyError, Context, Outcome, Rule};
-use mask::{MaskError, MaskJob, MaskRule, MaskedRequest, RequestForm, mask_request, mask_text, scratch_bytes};
+use mask::{
+    MaskError, MaskJob, MaskRule, MaskedRequest, RequestForm, Suspects, mask_request, mask_text, scratch_bytes,
+};
 use model::Telemetry;
 use std::collections::BTreeMap;
 use std::hash::BuildHasher;
@@ -38,6 +42,8 @@ pub(crate) struct TenantRules<'a> {
     tenant: TenantId,
     masks: Vec<&'a NamedRule>,
     rules: Vec<Arc<Rule>>,
+    /// What [`TenantRules::if_needed`] has found in the request.
+    credentials: Option<Credentials>,
 }
 
 /// A request in protobuf with its validation.
@@ -68,7 +74,8 @@ impl Ingest {
         rules.retain(|rule| name.as_ref().map_or(rule.tenants.is_empty(), |name| rule.applies_to(name)));
         let mut masks: Vec<_> = self.settings.mask.iter().flat_map(|settings| &settings.masks).collect();
         masks.retain(|mask| mask.tenants.is_empty() || name.as_ref().is_some_and(|name| mask.tenants.contains(name)));
-        (!masks.is_empty() || !rules.is_empty()).then_some(TenantRules { ingest: self, tenant, masks, rules })
+        let has_any = !masks.is_empty() || !rules.is_empty();
+        has_any.then_some(TenantRules { ingest: self, tenant, masks, rules, credentials: None })
     }
 
     /// The ingestion rules of all tenants and signals.
@@ -76,10 +83,10 @@ impl Ingest {
         &self.settings.rules
     }
 
-    /// Adds a count of 0 for each rule that applies to a tenant and has matched nothing yet.
+    /// Adds a count of 0 for each configured rule that applies to a tenant and has matched nothing yet.
     pub fn list_idle_rules(&self, tenant: TenantId, account: &mut AccountView) {
         let Some(rules) = self.rules(tenant) else { return };
-        for mask in rules.masks {
+        for mask in rules.masks.iter().filter(|mask| !mask.rule.is_default()) {
             account.by_rule.masked.entry(mask.name.clone()).or_default();
         }
         for rule in rules.rules {
@@ -89,7 +96,8 @@ impl Ingest {
 
     /// True when rules make the admission of this request too slow for the event loop. Their queries are compiled for each request.
     pub fn has_slow_rules(&self, tenant: TenantId, bytes: u64) -> bool {
-        self.rules(tenant).is_some_and(|rules| !rules.rules.is_empty() || bytes > crate::limits::MASK_INLINE_BYTES_MAX)
+        let Some(rules) = self.rules(tenant) else { return false };
+        !rules.rules.is_empty() || (!rules.is_default_only() && bytes > crate::limits::MASK_INLINE_BYTES_MAX)
     }
 
     /// Records a refused request of this signal.
@@ -118,10 +126,34 @@ impl Ingest {
 }
 
 impl TenantRules<'_> {
+    /// These rules, unless they are only the default preset and the request has no credential.
+    pub(crate) fn if_needed(
+        self,
+        form: RequestForm,
+        message: &[u8],
+        validation: &Validation,
+        reservation: &mut Reservation,
+    ) -> Result<Option<Self>, IngestError> {
+        if !self.rules.is_empty() || !self.is_default_only() {
+            return Ok(Some(self));
+        }
+        let credentials = self.ingest.find_credentials(&self.mask_rules(), form, message, validation, reservation)?;
+        Ok(credentials.is_some().then_some(TenantRules { credentials, ..self }))
+    }
+
+    /// True if the default preset is the only rule of masking.
+    fn is_default_only(&self) -> bool {
+        matches!(self.masks[..], [mask] if mask.rule.is_default())
+    }
+
+    fn mask_rules(&self) -> Vec<&MaskRule> {
+        self.masks.iter().map(|mask| &mask.rule).collect()
+    }
+
     /// The marker of a field that is masked by its name, whatever its value is.
     pub(crate) fn marker_for(&self, key: &str) -> Option<&'static str> {
         let mut is_masked = false;
-        for mask in &self.masks {
+        for mask in self.masks.iter().filter(|mask| !mask.rule.is_default()) {
             mask::secrets_in_field(&[&mask.rule], key, "any value", &mut |_| is_masked = true);
         }
         is_masked.then_some(mask::MARKER)
@@ -130,13 +162,13 @@ impl TenantRules<'_> {
     /// Replaces a request by its masked form. `reservation` covers the request before, and the masked one with its decoded records
     /// afterwards.
     pub(crate) fn apply(
-        &self,
+        mut self,
         request: ValidatedRequest,
         protocol: Protocol,
         received_at: Timestamp,
         reservation: &mut Reservation,
     ) -> Result<(ValidatedRequest, MaskOutcome), IngestError> {
-        let ValidatedRequest { format, coding, raw, mut message, mut validation } = request;
+        let ValidatedRequest { format, mut coding, raw, mut message, mut validation } = request;
         let mut rejected = BTreeMap::new();
         for rejection in &validation.rejected {
             *rejected.entry(rejection.reason).or_default() += 1;
@@ -150,6 +182,20 @@ impl TenantRules<'_> {
             self.rules.iter().map(|rule| rule.name.clone()).zip(counts).filter(|(_, count)| count.matched > 0);
         let counts = RuleCounts { masked: BTreeMap::new(), ingestion: ingestion.collect() };
         let mut outcome = MaskOutcome { left_out: OmittedRecords { rejected, dropped }, counts };
+        let form = self.ingest.request_form(format, protocol);
+        if self.is_default_only() && self.credentials.is_none() {
+            let (message, validation) = match &changed {
+                Some((changed, validation)) => (changed.as_slice(), validation),
+                None => (&*message, &validation),
+            };
+            let credentials =
+                self.ingest.find_credentials(&self.mask_rules(), form, message, validation, reservation)?;
+            // Without ingestion rules, only masking leaves out the rejected records that `outcome` counts.
+            if credentials.is_none() && (!self.rules.is_empty() || validation.rejected.is_empty()) {
+                self.masks.clear();
+            }
+            self.credentials = credentials;
+        }
         if changed.is_none() && self.masks.is_empty() && format == Format::Protobuf {
             self.ingest.grow(reservation, reservation.bytes() + validation.decoding_bytes)?;
             return Ok((ValidatedRequest { format, coding, raw, message, validation }, outcome));
@@ -161,17 +207,14 @@ impl TenantRules<'_> {
             validation = changed_validation;
             reservation.shrink_to(message.len() as u64);
         }
-        let (format, form) = match format {
-            Format::Protobuf if protocol == Protocol::Loki => (format, RequestForm::Loki),
-            Format::Protobuf if protocol == Protocol::Zipkin => (format, RequestForm::Zipkin),
-            Format::Protobuf | Format::Json => (Format::Protobuf, RequestForm::Otlp(self.ingest.signal())),
-            Format::RemoteWrite | Format::RemoteWrite2 => (Format::RemoteWrite, RequestForm::RemoteWrite),
-        };
+        let format = if format.is_remote_write() { Format::RemoteWrite } else { Format::Protobuf };
         if !self.masks.is_empty() {
-            let ordinals: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
-            let MaskedRequest { message: mut masked, counts } = self.rewrite(form, &message, &ordinals, reservation)?;
-            let names = self.masks.iter().map(|mask| mask.name.clone());
-            outcome.counts.masked = names.zip(counts).filter(|(_, count)| *count > 0).collect();
+            let ordinals = rejected_ordinals(&validation);
+            let MaskedRequest { message: mut masked, counts } =
+                self.rewrite(form, &message, &ordinals, received_at, reservation)?;
+            for (mask, count) in self.masks.iter().zip(counts).filter(|(_, count)| *count > 0) {
+                *outcome.counts.masked.entry(mask.name.clone()).or_default() += count;
+            }
             drop(message);
             masked.shrink_to_fit();
             message = Bytes::from(masked);
@@ -185,6 +228,10 @@ impl TenantRules<'_> {
             assert_eq!(validation.received as usize, kept, "masking keeps each other record");
         }
         validation.has_untimed |= has_untimed && !self.rules.is_empty();
+        // Compressing again takes longer than the masking did. It pays only if the entry leaves this machine.
+        if self.credentials.is_some() && format == Format::Protobuf && !self.ingest.log().has_remote_readers() {
+            coding = Coding::Identity;
+        }
         let raw = vec![self.compress(coding, &message, reservation)?];
         self.ingest.grow(reservation, reservation.bytes() + validation.decoding_bytes)?;
         Ok((ValidatedRequest { format, coding, raw, message, validation }, outcome))
@@ -198,17 +245,37 @@ impl TenantRules<'_> {
         received: Timestamp,
         reservation: &mut Reservation,
     ) -> Result<Outcome, IngestError> {
+        // Following secrets through the steps takes time and memory. The default finds none unless there is a suspect before or after.
+        if self.is_default_only() && !self.rules.is_empty() && Suspects::find(message).is_none() {
+            let held = reservation.bytes();
+            let outcome = self.run_steps(&[], message, validation, received, reservation)?;
+            if outcome.changed.as_ref().is_none_or(|(changed, _)| Suspects::find(changed).is_none()) {
+                return Ok(outcome);
+            }
+            drop(outcome);
+            reservation.shrink_to(held);
+        }
+        self.run_steps(&self.mask_rules(), message, validation, received, reservation)
+    }
+
+    fn run_steps(
+        &self,
+        masks: &[&MaskRule],
+        message: &[u8],
+        validation: &Validation,
+        received: Timestamp,
+        reservation: &mut Reservation,
+    ) -> Result<Outcome, IngestError> {
         let Some(first) = self.rules.first() else { return Ok(Outcome { changed: None, counts: Vec::new() }) };
         let budget = self.ingest.budget();
         let held = reservation.bytes();
         let mut refusal = IngestError::Memory { limit_bytes: budget.limit_bytes() };
-        let masks: Vec<&MaskRule> = self.masks.iter().map(|mask| &mask.rule).collect();
         let mut context = Context {
             signal: first.signal,
             received,
             oldest: self.ingest.limits(self.tenant, received).oldest,
             bytes_max: usize::try_from(REQUEST_BYTES_MAX).expect("requests fit in memory"),
-            masks: &masks,
+            masks,
             guard: &QueryGuard::new(self.ingest.log().clock.clone(), Duration::MAX, Arc::default(), budget.clone()),
             reserve: &mut |bytes| {
                 reservation.shrink_to(held + bytes);
@@ -242,20 +309,26 @@ impl TenantRules<'_> {
         form: RequestForm,
         message: &[u8],
         left_out: &[u32],
+        received: Timestamp,
         reservation: &mut Reservation,
     ) -> Result<MaskedRequest, IngestError> {
-        let rules: Vec<&MaskRule> = self.masks.iter().map(|mask| &mask.rule).collect();
+        let rules = self.mask_rules();
         let settings = self.ingest.settings.mask.as_ref().expect("the masks are taken from them");
         let tagger = |secret: &[u8]| settings.tag_key.hash_one((self.tenant.0, secret));
         let tagger = (self.ingest.signal() == Telemetry::Metrics).then_some(&tagger as &dyn Fn(&[u8]) -> u64);
-        let held = reservation.bytes() + scratch_bytes(message.len());
+        let suspects = self.credentials.as_ref().map(|found| &found.suspects);
+        let scratch = self.credentials.as_ref().map_or(scratch_bytes(message.len()), |found| found.scratch_bytes);
+        let held = reservation.bytes() + scratch;
         let plain_bytes = message.len() as u64;
         let limit_bytes = REQUEST_BYTES_MAX.min(plain_bytes * MASK_GROWTH_MAX + MASK_SPARE_BYTES);
         let mut bytes = limit_bytes.min(plain_bytes + plain_bytes / 8 + MASK_SPARE_BYTES);
         loop {
             self.ingest.grow(reservation, held + bytes)?;
             let bytes_max = usize::try_from(bytes).expect("requests are limited");
-            match mask_request(message, &MaskJob { form, rules: &rules, left_out, bytes_max, tagger }) {
+            match mask_request(
+                message,
+                &MaskJob { form, rules: &rules, left_out, bytes_max, tagger, suspects, received: Some(received) },
+            ) {
                 Ok(masked) => return Ok(masked),
                 Err(MaskError::Malformed(malformed)) => return Err(CodecError::from(malformed).into()),
                 Err(MaskError::TooLong) if bytes == limit_bytes => {

@@ -221,3 +221,68 @@ fn a_masked_member_of_a_kubernetes_event_is_not_copied_to_another_field() {
         assert!(!holds(&written, hidden.as_bytes()), "{field}");
     }
 }
+
+fn default_shop(queries: &[&str]) -> Shop {
+    shop_with(vec![named("credentials", MaskRule::new(&[Preset::Credentials], &[], &[]).unwrap())], queries)
+}
+
+#[test]
+fn the_default_leaves_a_request_without_a_credential_as_it_came() {
+    let lines = ["token expired", "password=$1", "failed to read password: EOF"];
+    let body = encoded(lines.into_iter().map(record).chain([bad_record()]).collect());
+    let written = |mut shop: Shop| {
+        let receipt = deliver(&mut shop, Coding::Gzip, &body).receipt();
+        (receipt, entries(&shop))
+    };
+    assert_eq!(written(default_shop(&[])), written(Shop::open(Setup::default())));
+}
+
+#[test]
+fn the_default_masks_a_credential_and_leaves_out_a_rejected_record_with_one() {
+    let rejected = LogRecord { body: record("password=hunter2").body, ..bad_record() };
+    for (queries, secret) in
+        [(&[][..], record("password=hunter2")), (&[], rejected), (&["noise"], record("pwd=hunter2"))]
+    {
+        let mut shop = default_shop(queries);
+        let body = encoded(vec![record("paid"), secret]);
+        let receipt = deliver(&mut shop, Coding::Identity, &body).receipt();
+        assert!(receipt.received == 2 && !holds(&entries(&shop), b"hunter2"));
+        let stored = shop.bodies();
+        assert_eq!((stored.len(), &*stored[0]), (2 - receipt.rejected as usize, "paid"));
+
+        let mut shop = shop.crash();
+        shop.replay();
+        assert_eq!(deliver(&mut shop, Coding::Gzip, &body).receipt().received, 2);
+        assert_eq!((shop.bodies(), shop.account().retries), (stored, 1));
+    }
+}
+
+#[test]
+fn the_default_keeps_no_credential_in_an_unknown_field_of_json() {
+    let mut shop = default_shop(&[]);
+    let reply = shop.send_json(
+        r#"{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"paid"},"password":"hunter2"},{"timeUnixNano":"5"}]}]}]}"#,
+    );
+    shop.sync();
+    shop.feed();
+    let receipt = reply.receipt();
+    assert_eq!((receipt.received, receipt.rejected), (2, 1));
+    assert!(holds(&entries(&shop), b"paid") && !holds(&entries(&shop), b"hunter2"));
+}
+
+#[test]
+fn a_request_that_fits_the_budget_without_masking_fits_it_with_the_default() {
+    let line = "paid ".repeat(200);
+    let mut accepted = Vec::new();
+    for records in [1_500, 2_500, 3_000, 3_500, 4_000] {
+        let body = encoded((0..records).map(|_| record(&line)).chain([record("password=hunter2")]).collect());
+        let [without, with] = [Shop::open(Setup::default()), default_shop(&[])].map(|shop| {
+            let mut shop = shop.crash_into(|setup| setup.memory_bytes = 16 << 20);
+            shop.replay();
+            deliver(&mut shop, Coding::Identity, &body).take().is_ok()
+        });
+        assert_eq!(with, without, "{records} records");
+        accepted.push(with);
+    }
+    assert!(accepted.contains(&true) && accepted.contains(&false), "{accepted:?}");
+}
