@@ -82,6 +82,8 @@ enum Benchmark {
     Versus(bench::versus::VersusSettings),
     /// Ingestion with ten ingestion rules, beside ingestion without any
     Rules(bench::versus::rules::RulesSettings),
+    /// Ingestion with the default masking, beside ingestion without any
+    Masking(bench::versus::rules::RulesSettings),
     /// The write-ahead log beside plain writes to the disk
     Wal,
 }
@@ -112,6 +114,7 @@ fn main() -> ExitCode {
         }
         Benchmark::Versus(settings) => bench::versus::run(&settings),
         Benchmark::Rules(settings) => bench::versus::rules::run(&settings),
+        Benchmark::Masking(settings) => bench::versus::masking::run(&settings),
         Benchmark::Wal => bench::wal_ratio::run(),
     };
     match result {

@@ -11,6 +11,7 @@ mod counts;
 mod duckdb;
 mod input;
 
+pub mod masking;
 mod queries;
 mod request_lines;
 mod requests;

@@ -85,6 +85,15 @@ impl Line {
         format!(r#"{{{head},{http},"took_ms":{took_ms:.1},"bytes":{bytes:.0},{client}}}"#)
     }
 
+    /// Like [`Line::json`], with a password in one line of a hundred.
+    pub(super) fn json_with_secrets(&self) -> String {
+        let line = self.json();
+        if !self.id.is_multiple_of(100) {
+            return line;
+        }
+        line.replacen(r#""ip":"#, &format!(r#""password":"hunter{}","ip":"#, self.user), 1)
+    }
+
     /// A format that only a rule can read.
     pub(super) fn columns(&self) -> String {
         let Line { time, level, message, id, method, route, status, took_ms, bytes, user, plan, ip, .. } = self;

@@ -34,7 +34,8 @@ pub fn run(settings: &RulesSettings) -> io::Result<()> {
     fs::write(&rules, include_str!("rules.yaml"))?;
     let ours = request_lines::generate(settings.records, yesterday(), &|lines| requests::otlp(lines, Line::columns));
     let requests = Requests { ours, peers: None };
-    let programs = [("none", Program::Outrigger(binary_path())), ("rules", Program::WithRules(binary_path(), rules))];
+    let with_rules = Program::WithConfig(binary_path(), format!("ingestion_rules: {rules:?}"));
+    let programs = [("none", Program::Outrigger(binary_path())), ("rules", with_rules)];
     let mut ratios = Vec::new();
     let mut syncs = 0;
     for round in 0..settings.rounds {

@@ -23,8 +23,8 @@ const SPARE_DAYS: u32 = 6;
 /// A binary to measure.
 pub(super) enum Program {
     Outrigger(PathBuf),
-    /// With this file of ingestion rules.
-    WithRules(PathBuf, PathBuf),
+    /// With this further line in the collector's configuration.
+    WithConfig(PathBuf, String),
     VictoriaLogs(PathBuf),
 }
 
@@ -47,13 +47,13 @@ impl Side {
         let retention = format!("{}d", days + SPARE_DAYS);
         fs::create_dir(dir).map_err(|error| io::Error::other(format!("cannot create {}: {error}", dir.display())))?;
         match program {
-            Program::Outrigger(binary) | Program::WithRules(binary, _) => {
+            Program::Outrigger(binary) | Program::WithConfig(binary, _) => {
                 let binary = Some(binary.clone());
                 // The last records reach a part after 30 seconds instead of ten minutes, and slow queries finish.
                 let mut collector_yaml =
                     format!("  logs: {{ head_age: 30s, retention: {retention} }}\n  query: {{ timeout: 2m }}\n");
-                if let Program::WithRules(_, rules) = program {
-                    collector_yaml.push_str(&format!("  ingestion_rules: {rules:?}\n"));
+                if let Program::WithConfig(_, line) = program {
+                    collector_yaml.push_str(&format!("  {line}\n"));
                 }
                 let plan = ProcessPlan { binary, collector_yaml, ..ProcessPlan::in_dir(dir) };
                 let process = OutriggerProcess::start_accepting(&plan, TIMEOUT).map_err(io::Error::other)?;
