@@ -22,6 +22,6 @@ collector:
   #     client_secret_file: /run/secrets/oidc
   #     public_url: https://outrigger.example
   #     roles: [{ groups: [on-call], scopes: [query, edit, alerts, cache, queue] }]
-  # Removes secrets before anything is written; see docs/operations/masking.md.
+  # Credentials are masked by default. Presets mask more; see docs/operations/masking.md.
   # mask:
   #   presets: [tokens, passwords, card_numbers, korean_resident_numbers]
