@@ -724,6 +724,46 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/expiry": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Lists the data that is kept beyond its retention
+         * @description Expiry is held back after a jump of the clock, and for data far older than the default whose retention was never set.
+         */
+        get: operations["get_held_expiry"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/expiry/confirm": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Removes the data that is kept beyond its retention
+         * @description Accepts the clock and the retention as they are. This cannot be undone.
+         */
+        post: operations["confirm_expiry"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/findings": {
         parameters: {
             query?: never;
@@ -3354,7 +3394,7 @@ export interface components {
             received: number;
             /**
              * @description Records that were received since the process started, by protocol: `otlp`, `remote_write`, `loki`, `elasticsearch`,
-             *     `zipkin`, `syslog`, `scrape`, or `file` for `outrigger send`.
+             *     `zipkin`, `syslog`, `scrape`, `file` for `outrigger send`, or `rule` for recorded samples.
              * @default {}
              */
             received_by_protocol: {
@@ -3428,7 +3468,7 @@ export interface components {
             /** @description The name of the job. */
             scrapePool: string;
             scrapeTimeout: string;
-            /** @description Without the values of parameters, unless a label has them too. */
+            /** @description Without the parts of the path and the values of parameters that may be secrets. */
             scrapeUrl: string;
         };
         AddedSilence: {
@@ -4663,6 +4703,27 @@ export interface components {
             rate_per_s: number | null;
             /** Format: uint64 */
             requests: number;
+        };
+        HeldExpiry: {
+            /** @description One entry for each signal whose expiry is held back. */
+            held: components["schemas"]["HeldSignal"][];
+        };
+        HeldSignal: {
+            /** @description What an operator can do, in English. */
+            advice: string;
+            /**
+             * Format: uint64
+             * @description The size of the parts that hold such data. They may also have records that stay.
+             */
+            bytes: number;
+            /** @description The size and the time range of the data, in English. */
+            data: string;
+            /** @description What is kept and why, in English. */
+            message: string;
+            /** @description `clock_jump` or `unknown_retention`. */
+            reason: string;
+            /** @description `logs`, `spans` or `metrics`. */
+            signal: string;
         };
         Histogram: {
             buckets: components["schemas"]["HistogramBucket"][];
@@ -9438,6 +9499,50 @@ export interface operations {
             413: components["responses"]["Error"];
             500: components["responses"]["Error"];
             503: components["responses"]["Error"];
+        };
+    };
+    get_held_expiry: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description What a confirmation would remove, for all tenants. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["HeldExpiry"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+        };
+    };
+    confirm_expiry: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description What is being removed. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["HeldExpiry"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
         };
     };
     list_findings: {
