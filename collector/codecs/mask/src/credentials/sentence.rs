@@ -1,5 +1,6 @@
 //! Tells a key and its value from two neighbours in a sentence, a path or a line of code.
 
+use super::shapes::names_secret;
 use crate::harmless::is_one_of;
 use crate::pairs::{Pair, ends_with_word, is_key_byte, is_quote};
 use crate::slices::{head, run_end, run_start, tail};
@@ -108,8 +109,6 @@ fn names_something_else(before: &[u8]) -> bool {
 /// True for an expression in a stack trace or in SQL, such as `self.secret`, `u.password`, or `db_password` before a comma.
 fn is_code(word: &[u8], after: &[u8]) -> bool {
     let is_name = word.iter().all(|byte| byte.is_ascii_alphabetic() || b"_.".contains(byte));
-    let names_secret =
-        ["password", "passwd", "pwd", "secret", "token", "key"].iter().any(|end| ends_with_word(word, end));
     let is_argument = matches!(after.first(), Some(b',' | b')'));
     let is_member = ["self.", "this.", "process.env.", "os.", "request.", "settings."]
         .iter()
@@ -117,7 +116,7 @@ fn is_code(word: &[u8], after: &[u8]) -> bool {
     // The closing bracket of a call is not part of the value.
     let name_end = run_end(word, 0, |byte| byte.is_ascii_alphabetic() || b"_.".contains(&byte));
     let is_call = name_end > 0 && word.get(name_end) == Some(&b'(') && after.starts_with(b")");
-    is_member || is_call || (is_name && names_secret && (word.contains(&b'.') || is_argument))
+    is_member || is_call || (is_name && names_secret(word) && (word.contains(&b'.') || is_argument))
 }
 
 /// True if no further word of a sentence follows: the line ends, or the next pair or flag begins.

@@ -148,9 +148,14 @@ fn is_variable(value: &[u8]) -> bool {
         [b'%', b's' | b'v' | b'q'] => true,
         [b'<', name @ .., b'>'] | [b'{', name @ .., b'}'] | [b'%', name @ .., b'%'] => is_name(name),
         [b'@', b'p' | b'P', digits @ ..] if is_number(digits) => true,
-        [b'$' | b':' | b'@' | b'?', name @ ..] if is_name(name) || is_number(name) => true,
+        [b'$' | b':' | b'@' | b'?', name @ ..] if is_number(name) || (is_name(name) && names_secret(name)) => true,
         _ => REFERENCES.iter().any(|start| value.starts_with(start.as_bytes())),
     }
+}
+
+/// True for the name of a variable that holds a secret, such as `db_password`, and false for a password such as `$ecret`.
+pub(super) fn names_secret(name: &[u8]) -> bool {
+    ["password", "passwd", "pass", "pwd", "pw", "secret", "token", "key"].iter().any(|end| ends_with_word(name, end))
 }
 
 /// True for `3`, `0.25`, `12ms`, `3/5`, a version, a date and an IP address.

@@ -69,6 +69,7 @@ fn passwords_and_secrets_are_masked() {
         password: «hunter2» rejected for kim
         invalid password: «hunter2» for kim; login with password: «opensesame»
         Using generated security password: «8e557245-73e2-4286-969a-ff57fe326336»
+        password=«$ecret» pwd=«@dmin»
         Server=db;Uid=kim;Pwd=«x1y2»;Database=shop
         psql --password «hunter2» --db-password=«x2» --host db
         {"args":["--password","«letmein»","db"],"env":[{"name":"DB_PASSWORD","value":"«letmein»"},{"name":"A","value":"b"}]}
