@@ -20,7 +20,8 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use sentence::Evidence;
 use shapes::{
-    content, has_digit_and_letter, is_generated, is_kubernetes_name, is_message, is_password_like, is_stand_in, is_word,
+    content, has_digit_and_letter, is_generated, is_kubernetes_name, is_message, is_password_like, is_stand_in,
+    is_state, is_word,
 };
 use std::ops::Range;
 
@@ -74,13 +75,14 @@ pub(crate) const PATTERNS: &[ReadyPattern] = &[
     (r#"(?-u)://[^\s:/?#"\[]*:(?<secret>[^\s/"]+)@[\w\[%]"#, is_no_port),
     // The passwords of databases are often base64, with a slash that is not escaped.
     (
-        r#"(?-u)(?:postgres(?:ql)?|mysql|mariadb|rediss?|amqps?|mongodb)(?:\+\w+)?://[\w.-]*:(?<secret>[A-Za-z+][\w+/=]*)@\w"#,
+        r#"(?-u)(?:postgres(?:ql)?|mysql|mariadb|rediss?|amqps?|mongodb)(?:\+\w+)?://[\w.-]*:(?<secret>\d*[A-Za-z+][\w+/=]*)@\w"#,
         always,
     ),
     (r#"(?-u)\w:(?<secret>[^\s:"]+)@(?:tcp|unix)\("#, always),
+    (r#"(?-u)jdbc:oracle:\w+:\w+/(?<secret>[^\s@"]+)@"#, always),
     (r"(?i-u)\b(?:with|encrypted|login|(?:user|role) \w+) password '(?<secret>(?:[^'\n]|'')+)'", always),
     (r"(?i-u)['`\w] identified (?:with \w+ )?by '(?<secret>(?:[^'\n]|'')+)'", always),
-    (r"(?-u)\bBearer[ +](?<secret>[\w.~+/-]{7,}[\w~+/-]=*)", has_digit_and_letter),
+    (r"(?-u)\bBearer[ +](?<secret>[\w.~+/-]{7,}[\w~+/-]=*)", is_bearer_token),
     (r"(?i-u)\bbearer[ +](?<secret>[\w.~+/-]{15,}[\w~+/-]=*)", is_generated),
     (r"(?-u)\bBasic (?<secret>[A-Za-z0-9+/]{8,}=*)", is_user_and_password),
     (r"(?-u)eyJ[\w-]{5,}\.eyJ[\w-]{7,}\.[\w-]*", always),
@@ -142,9 +144,9 @@ const POSITION_WORDS: [&str; 12] = [
 const SECRET_OWNERS: [&str; 12] =
     ["client", "api", "app", "jwt", "signing", "session", "shared", "consumer", "webhook", "hmac", "totp", "key"];
 /// After these words, a key tells something about a password, as `has_password` and `failed_password` do.
-const VERBS: [&str; 20] = [
+const VERBS: [&str; 22] = [
     "has", "is", "no", "ask", "use", "using", "with", "need", "needs", "require", "requires", "show", "forgot",
-    "reset", "change", "update", "check", "failed", "invalid", "wrong",
+    "reset", "change", "update", "check", "failed", "invalid", "wrong", "weak", "expired",
 ];
 
 /// What a key says about its value.
@@ -162,6 +164,8 @@ enum Kind {
     Cookie,
     /// A password, or a key that is always secret.
     Password,
+    /// A token of a named kind, its state, or a count of tokens.
+    Token,
     /// A password, or a shell's working directory.
     Pwd,
     /// A credential, or the type of a request to Kafka.
@@ -195,6 +199,8 @@ impl CredentialKey {
             let mut keys = path.rsplit(|byte| !byte.is_ascii_alphanumeric() && !b"_-".contains(byte));
             let is_alone = keys.any(|key| key.eq_ignore_ascii_case(b"token"));
             (is_alone && !is_one_of(previous, &POSITION_WORDS)).then_some(Kind::Generated)?
+        } else if ends_with_word(last, "token") {
+            Kind::Token
         } else if ends_with_word(last, "secret") && !follows(&SECRET_OWNERS, "secret") {
             Kind::Secret
         } else if ends_with_word(last, "key") && follows(&["private"], "key") {
@@ -212,8 +218,12 @@ impl CredentialKey {
 
     /// The key of the next item in a list. Only headers come in such lists; `["password", "email"]` is a list of names.
     pub(crate) fn in_list(self) -> Option<CredentialKey> {
-        matches!(self.kind, Kind::Authorization | Kind::Cookie | Kind::ApiKey)
-            .then_some(CredentialKey { is_doubtful: true, ..self })
+        matches!(self.kind, Kind::Authorization | Kind::Cookie | Kind::ApiKey | Kind::Token).then_some(self.in_tuple())
+    }
+
+    /// The key of the second item in `('password', 'hunter2')`, as Python prints forms and headers.
+    pub(crate) fn in_tuple(self) -> CredentialKey {
+        CredentialKey { is_doubtful: true, ..self }
     }
 
     /// True for a header whose value reaches to the end of its line.
@@ -231,11 +241,14 @@ impl CredentialKey {
         let is_label = matches!(context, ValueContext::Label);
         let is_enough = match evidence {
             Evidence::Strong if !self.is_doubtful => !is_message(value),
-            Evidence::Strong | Evidence::Weak => is_password_like(value),
+            Evidence::Strong | Evidence::Weak => is_password_like(value) && !is_field_name(value),
             Evidence::None => false,
         };
         match self.kind {
-            Kind::Authorization => has_scheme(value) || (is_enough && !value.contains(&b' ') && !is_word(value, 7)),
+            Kind::Authorization => {
+                has_scheme(value) || (is_enough && !value.contains(&b' ') && !is_word(value, 7) && !is_state(value))
+            }
+            Kind::Token => is_enough && !is_state(value) && !is_count(value),
             Kind::Cookie => begins_pair(value, 0) || (is_enough && !self.is_doubtful && is_generated(value)),
             Kind::Password => is_enough,
             Kind::Pwd => is_enough && !matches!(value, [b'/' | b'~', ..] | [_, b':', b'\\' | b'/', ..]),
@@ -258,6 +271,11 @@ pub(crate) fn is_sure_match(text: &[u8], secret: Range<usize>) -> bool {
 
 pub(crate) fn always(_: &[u8]) -> bool {
     true
+}
+
+/// False for the number of a bearer in a mobile network, as in `Bearer 0x000005a1 released`.
+fn is_bearer_token(value: &[u8]) -> bool {
+    has_digit_and_letter(value) && !value.starts_with(b"0x")
 }
 
 pub(crate) fn is_user_and_password(base64: &[u8]) -> bool {
@@ -286,6 +304,16 @@ fn has_scheme(value: &[u8]) -> bool {
     (is_vendor && scheme.contains(&b'-') && begins_pair(credential, 0))
         || (scheme.first().is_some_and(u8::is_ascii_uppercase) && is_generated(credential))
         || is_one_of(scheme, &["oauth", "hawk", "signature"]) && begins_pair(credential, 0)
+}
+
+/// True for the second name in `('password1', 'password2')`.
+fn is_field_name(value: &[u8]) -> bool {
+    is_one_of(value, &["password1", "password2", "new_password1", "new_password2"])
+}
+
+fn is_count(value: &[u8]) -> bool {
+    const DIGITS_MAX: usize = 9;
+    value.len() <= DIGITS_MAX && value.iter().all(u8::is_ascii_digit)
 }
 
 /// True for Kafka's `apiKey=FETCH`, `ApiKey=OffsetCommit` and `api_key="list_offsets"`.

@@ -93,6 +93,7 @@ const PASSES: [&[Literal]; 3] = [
         ("hooks.slack", always),
         ("hooks/", is_before_digit),
         ("hookb2/", always),
+        ("jdbc:oracle:", has_user_before_host),
     ],
 ];
 
@@ -181,6 +182,12 @@ fn fill_window(window: &mut Vec<u8>, bytes: &[u8]) {
     for word in window.as_chunks_mut::<16>().0 {
         *word = (u128::from_ne_bytes(*word) | u128::from_ne_bytes([LOWER_CASE; 16])).to_ne_bytes();
     }
+}
+
+/// False in `jdbc:oracle:thin:@db`, which a service may write in each span.
+fn has_user_before_host(bytes: &[u8], prefix: Range<usize>) -> bool {
+    let driver_end = run_end(bytes, prefix.end, |byte| byte.is_ascii_alphanumeric());
+    bytes.get(driver_end + 1).is_some_and(u8::is_ascii_alphanumeric)
 }
 
 fn always(_: &[u8], _: Range<usize>) -> bool {

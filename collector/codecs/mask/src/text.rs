@@ -207,6 +207,13 @@ impl<'a> Searcher<'a> {
         }
     }
 
+    /// The key that the first item of a tuple gives to the second.
+    fn key_of_first_item(&mut self, item: &[u8]) -> Option<NamedKey> {
+        let named = self.key_of_name(key_of_item(item)?)?;
+        let is_flag = item.starts_with(b"-");
+        Some(NamedKey { credential: named.credential.map(|key| if is_flag { key } else { key.in_tuple() }), ..named })
+    }
+
     /// The rule that masks this value of a key that stands apart from it.
     pub(crate) fn rule_of_named(&self, named: NamedKey, value: &[u8]) -> Option<usize> {
         let Some(key) = named.credential else { return Some(named.rule) };

@@ -39,10 +39,23 @@ pub(crate) fn piece_length(line: &[u8]) -> usize {
     let start = LINE_BYTES_MAX - SPLIT_SEARCH_BYTES;
     let near_limit = line.get(start..LINE_BYTES_MAX).unwrap_or_default();
     let after_separator = memchr::memrchr2(b'\n', b',', near_limit).map(|at| at + 1);
-    match after_separator.or_else(|| memchr::memrchr(b' ', near_limit)) {
+    match after_separator.or_else(|| last_free_space(near_limit)) {
         Some(at) => start + at,
         None => whole_characters(line, LINE_BYTES_MAX).len(),
     }
+}
+
+/// The last space that separates no value from its key, as those in `password: a` and `Authorization: Basic a` do.
+fn last_free_space(text: &[u8]) -> Option<usize> {
+    const KEY_REACH_WORDS: usize = 2;
+    let introduces_value = |word: &[u8]| {
+        word.ends_with(b":") || word.ends_with(b"=") || word.starts_with(b"--") || word.ends_with(b"Bearer")
+    };
+    let is_free = |at: &usize| {
+        let words = text.get(..*at).unwrap_or_default().rsplit(|byte| *byte == b' ');
+        !words.take(KEY_REACH_WORDS).any(introduces_value)
+    };
+    memchr::memrchr_iter(b' ', text).find(is_free)
 }
 
 /// The start of a text, of at most `bytes_max`, without a part of a UTF-8 character at its end.
@@ -51,3 +64,6 @@ pub(super) fn whole_characters(text: &[u8], bytes_max: usize) -> &[u8] {
     let end = (bytes_max.saturating_sub(3)..=bytes_max).rfind(is_boundary).unwrap_or(bytes_max);
     text.get(..end).unwrap_or(text)
 }
+
+#[cfg(test)]
+mod tests;

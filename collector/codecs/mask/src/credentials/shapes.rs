@@ -108,7 +108,9 @@ pub(super) fn content(value: &[u8]) -> Option<&[u8]> {
         _ => return Some(value),
     };
     if !WRAPPERS.iter().any(|wrapper| name == wrapper.as_bytes()) {
-        return None;
+        // No function is spelled like `Tr0ub4dor(3)`.
+        let has_inner_digit = name.windows(2).any(|pair| matches!(pair, [b'0'..=b'9', b'a'..=b'z']));
+        return (has_inner_digit && name.first().is_some_and(u8::is_ascii_uppercase)).then_some(value);
     }
     match inner {
         [quote, rest @ ..] if is_quote(*quote) => {
@@ -162,7 +164,10 @@ pub(super) fn names_secret(name: &[u8]) -> bool {
 fn is_quantity(value: &[u8]) -> bool {
     let end = run_end(value, 0, |byte| byte.is_ascii_digit() || b".:/-".contains(&byte));
     let number = head(value, end);
+    let is_long_group = |group: &&[u8]| group.len() >= PIN_DIGITS_MIN && group.iter().all(u8::is_ascii_digit);
     match tail(value, end) {
+        // A PIN or a phone number, such as `1234-5678`.
+        [] if number.split(|byte| *byte == b'-').filter(is_long_group).count() > 1 => false,
         [] => number.len() < PIN_DIGITS_MIN || !number.iter().all(u8::is_ascii_digit),
         unit => end > 0 && is_one_of(unit, &["ns", "us", "µs", "ms", "s", "m", "h", "d", "%"]),
     }
@@ -175,13 +180,26 @@ fn is_location(value: &[u8]) -> bool {
     is_path || value.starts_with(b"http://") || value.starts_with(b"https://")
 }
 
-/// True for `must not be empty` and `8자 이상이어야 합니다`. A passphrase has spaces too.
+/// True for an outcome or a mode, such as `approved`, `not_required`, `AlwaysAllow` and `Node,RBAC`.
+pub(super) fn is_state(value: &[u8]) -> bool {
+    const ENDINGS: [&str; 7] = ["ed", "ing", "ful", "able", "ory", "ial", "ary"];
+    let is_separator = |byte: &u8| b"_-,".contains(byte);
+    let has_only_words = value.iter().all(|byte| byte.is_ascii_alphabetic() || is_separator(byte));
+    let has_inner_capital = value.iter().skip(1).any(u8::is_ascii_uppercase);
+    let has_several = value.iter().any(is_separator) || has_inner_capital;
+    let has_ending = ENDINGS.iter().any(|end| ends_with_word(value, end));
+    has_only_words && !is_generated(value) && (has_several || has_ending)
+}
+
+/// True for `must not be empty`, `too_short` and `8자 이상이어야 합니다`. A passphrase has spaces too.
 pub(super) fn is_message(value: &[u8]) -> bool {
     let sentence = value.strip_suffix(b".").unwrap_or(value);
-    let mut words = sentence.split(|byte| *byte == b' ');
+    let is_code = value.iter().all(|byte| byte.is_ascii_alphabetic() || *byte == b'_');
+    let separator = if is_code { b'_' } else { b' ' };
+    let mut words = sentence.split(|byte| *byte == separator);
     let begins_reason = words.clone().next().is_some_and(|first| is_one_of(first, &REASONS));
     let is_korean = ["니다", "세요", "없음", "불일치", "오류", "실패"].iter().any(|end| ends_with_word(sentence, end));
-    is_korean || (value.contains(&b' ') && (begins_reason || words.any(|word| is_one_of(word, &MESSAGE_WORDS))))
+    is_korean || (value.contains(&separator) && (begins_reason || words.any(|word| is_one_of(word, &MESSAGE_WORDS))))
 }
 
 /// True for a word that no sentence has, such as `hunter2`, `p@ss!` or `482913`.

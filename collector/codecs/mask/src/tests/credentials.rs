@@ -70,6 +70,9 @@ fn passwords_and_secrets_are_masked() {
         invalid password: «hunter2» for kim; login with password: «opensesame»
         Using generated security password: «8e557245-73e2-4286-969a-ff57fe326336»
         password=«$ecret» pwd=«@dmin»
+        {"password":"«Tr0ub4dor(3)»","pwd":"«1234-5678»","passwd":"«$uperB»"} postgres://app:«9fK/2aBc»@db/x
+        ImmutableMultiDict([('user', 'kim'), ('password', '«Hunter2x7»')]) [('X-Auth-Token', '«9f8a7b6c»')]
+        jdbc:oracle:thin:scott/«tiger»@db:1521/shop
         Server=db;Uid=kim;Pwd=«x1y2»;Database=shop
         psql --password «hunter2» --db-password=«x2» --host db
         {"args":["--password","«letmein»","db"],"env":[{"name":"DB_PASSWORD","value":"«letmein»"},{"name":"A","value":"b"}]}
@@ -135,6 +138,11 @@ fn words_about_credentials_stay() {
         {"volumes":[{"secret":{"secretName":"default-token-x7k2p","defaultMode":420}}],"secretKeyRef":{"key":"password"}}
         secret:↵  secretName: shop-tls↵  optional: false
         Volume{Secret:&SecretVolumeSource{SecretName:shop-tls,},Secret:nil,} arn:aws:secretsmanager:eu:1:secret:prod-Ab1Cd2
+        authorization=approved {"authorization":"declined"} {"authorization":"not_required"} authorization=AlwaysAllow
+        {"authorization":"Node,RBAC","access_token":"refreshed","refresh_token":"not_found"} access_token=cached
+        total_api_token=15320 {"password":"too_short","passwd":"does_not_match"} weak_password=detected
+        Bearer 0x000005a1 released; password=2027-01-05 password=varchar(255)
+        fields = ('password', 'email') + ('password1', 'password2') jdbc:oracle:thin:@//db:1521/shop
         Authorization failed; authorization: denied; Authorization: user kim may not; authorization=allowed
         {"authorization.k8s.io/decision":"allow","authorization":{"granted":true},"card_authorization":"A1B2C3D4"}
         Authorization: Bearer <token>↵Authorization: Bearer↵Authorization: Basic auth failed

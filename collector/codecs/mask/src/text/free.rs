@@ -95,7 +95,9 @@ impl Searcher<'_> {
         let mut from = 0;
         while let Some(pair) = next_tuple(text, from) {
             from = pair.separator + 1;
-            let named = text.get(pair.key.clone()).and_then(|item| self.key_of_item(item));
+            let item = text.get(pair.key.clone()).unwrap_or_default();
+            let opens_tuple = matches!(head(text, pair.key.start), [.., b'(', _] | [.., b'(', b'b' | b'u', _]);
+            let named = if opens_tuple { self.key_of_first_item(item) } else { self.key_of_item(item) };
             if let Some((rule, value)) = named.and_then(|named| self.secret_of_named(named, text, &pair)) {
                 from = from.max(self.set_pair_value(rule, marks, value, level));
             }
