@@ -63,7 +63,7 @@ impl Cache {
         let bytes_max = config.keys_bytes_max(budget.limit_bytes());
         let durable_keys = DurableKeys::from_config(config);
         let has_durable = durable_keys.is_some();
-        let memory = SharedMemory::new(budget.clone(), bytes_max, config.when_full == WhenFull::Evict);
+        let memory = SharedMemory::new(budget.clone(), bytes_max, config.when_full != Some(WhenFull::Refuse));
         let anonymous_budget = memory.in_flight().share(memory.in_flight().limit_bytes() / 16);
         let clients = Arc::<Clients>::default();
         let tenants = Tenants::new(SharedState {

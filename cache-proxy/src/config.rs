@@ -46,8 +46,9 @@ pub struct CacheProxyConfig {
     /// Per-service access rules and limits. Services that are not listed are unrestricted.
     #[schemars(length(max = 256))]
     pub services: Vec<ServiceConfig>,
-    /// What to do at the memory limit: `evict` removes rarely used keys, and `refuse` returns an error for new data.
-    pub when_full: WhenFull,
+    /// What to do at the memory limit: `evict` removes rarely used keys, and `refuse` returns an error for new data. Without
+    /// this key, the last setting holds, or else `evict`.
+    pub when_full: Option<WhenFull>,
 }
 
 /// A Redis or Valkey server.
@@ -196,7 +197,7 @@ impl Default for CacheProxyConfig {
             save_on_stop: true,
             scripts: ScriptsConfig::default(),
             services: Vec::new(),
-            when_full: WhenFull::Evict,
+            when_full: None,
         }
     }
 }

@@ -39,6 +39,12 @@ pub enum CacheProxyError {
     /// The file that says which keys are durable cannot be read.
     #[error("cannot tell which cache keys are durable; delete the file, and start with the settings that name them")]
     Remembered(#[source] basics::StateError),
+    /// There is a log of durable keys, but neither the directory nor the configuration says which keys are durable.
+    #[error(
+        "the data directory has durable cache keys, but no setting names them; start once with your usual configuration, or set \
+         `cache.durable_databases: []` to continue without them"
+    )]
+    UnknownDurability,
     /// A thread cannot be started.
     #[error("cannot start the cache threads")]
     Thread(#[source] io::Error),
@@ -49,7 +55,7 @@ impl CacheProxyError {
     pub fn class(&self) -> ErrorClass {
         match self {
             CacheProxyError::Listen(error) => error.class(),
-            CacheProxyError::NoTokens => ErrorClass::Invalid,
+            CacheProxyError::NoTokens | CacheProxyError::UnknownDurability => ErrorClass::Invalid,
             CacheProxyError::Locked(error) => error.class(),
             CacheProxyError::Tls(error) => error.class(),
             CacheProxyError::Log(error) => error.class(),

@@ -1,7 +1,7 @@
 //! Starts and stops the cache-proxy.
 
 use crate::cache::{self, Cache};
-use crate::config::{CacheProxyConfig, HTTP_KEY};
+use crate::config::{CacheProxyConfig, HTTP_KEY, WhenFull};
 use crate::dispatch::Workers;
 use crate::durable::remembered;
 use crate::error::CacheProxyError;
@@ -44,6 +44,7 @@ pub struct PreparedProxy {
     maintenance: MaintenanceLock,
     saved_keys: SavedKeys,
     saves_on_stop: bool,
+    when_full: WhenFull,
 }
 
 /// A running cache-proxy. It is ended by [`CacheProxy::stop`].
@@ -76,7 +77,8 @@ impl CacheProxy {
         let maintenance = MaintenanceLock::open(&dir)?;
         let threads = Tasks::new();
         let no_backup = maintenance.hold();
-        let config = &remembered::complete(config, &*context.disk, &dir).map_err(CacheProxyError::Remembered)?;
+        let config = &remembered::complete(config, &*context.disk, &dir)?;
+        let when_full = config.when_full.unwrap_or(WhenFull::Evict);
         let cache = Cache::open(config, &context, &threads, resp.address().port())?;
         drop(no_backup);
         let saved_keys = SavedKeys::new(context.disk.clone(), &dir);
@@ -84,7 +86,19 @@ impl CacheProxy {
         let saves_on_stop = config.save_on_stop && cache.backend.is_none();
         cache::metrics::show(&context.registry, &cache);
         let workers = Workers::start(&threads, &cache, &context.registry)?;
-        Ok(PreparedProxy { http, resp, cache, workers, threads, context, lock, maintenance, saved_keys, saves_on_stop })
+        Ok(PreparedProxy {
+            http,
+            resp,
+            cache,
+            workers,
+            threads,
+            context,
+            lock,
+            maintenance,
+            saved_keys,
+            saves_on_stop,
+            when_full,
+        })
     }
 
     /// Where it listens, with the real ports.
@@ -122,6 +136,11 @@ impl PreparedProxy {
         Addresses { resp: self.resp.address(), http: self.http.address() }
     }
 
+    /// What happens at the memory limit, as set or remembered.
+    pub fn when_full(&self) -> WhenFull {
+        self.when_full
+    }
+
     /// Its API for another service in the same process.
     pub fn neighbour(&self) -> LocalService {
         let app = self.app();
@@ -150,6 +169,7 @@ impl PreparedProxy {
             maintenance,
             saved_keys,
             saves_on_stop,
+            when_full: _,
         } = self;
         saved_keys.forget();
         let ProcessContext { guard, auth, server, .. } = context;

@@ -80,6 +80,10 @@ impl SavedKeys {
             }
         }
         tracing::info!(keys = key_count(cache).await, "saved cache keys loaded");
+        let evicted = cache.tenants.counters().counts.evicted;
+        if evicted > 0 {
+            tracing::warn!(evicted, "cache.memory is too small for the saved keys, so some were evicted");
+        }
         Ok(())
     }
 

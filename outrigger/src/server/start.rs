@@ -6,7 +6,7 @@ use super::services::{PreparedServices, ServiceSelection, Services};
 use super::start_text::{CollectorFacts, EmbeddedCacheFacts, StartFacts, program_name};
 use crate::config::{self, ConfigArgs, LoadedConfig, OutriggerConfig};
 use crate::failure::Failure;
-use crate::signals::Signals;
+use crate::signals::{Hangup, Signals};
 use basics::{ErrorClass, MemoryBudget, OsDisk};
 use clap::Args;
 use service::clock::random_u64;
@@ -109,6 +109,7 @@ async fn serve(
     let config = &loaded.config;
     // Signals are handled from here on, so that one during a long start causes a clean stop rather than a kill.
     let mut signals = Signals::listen()?;
+    let mut hangup = Hangup::listen()?;
     let context = context(config, &credentials, memory_budget_bytes(config));
     let registry = context.registry.clone();
     let prepared = PreparedServices::prepare(chosen, config, &context).await?;
@@ -133,6 +134,10 @@ async fn serve(
     let failure = tokio::select! {
         name = signals.next() => {
             tracing::info!(signal = name, "stopping");
+            None
+        }
+        () = hangup.next() => {
+            tracing::info!(signal = "SIGHUP", "stopping");
             None
         }
         failure = services.failed() => {
@@ -238,7 +243,10 @@ fn facts(loaded: &LoadedConfig, credentials: &Credentials, prepared: &PreparedSe
         collector,
         embedded_cache: config.cache.backend.url.is_none().then_some(EmbeddedCacheFacts {
             keys_bytes_max,
-            when_full: config.cache.when_full,
+            when_full: prepared
+                .cache_proxy
+                .as_ref()
+                .map_or(cache_proxy::WhenFull::Evict, cache_proxy::PreparedProxy::when_full),
             saves_on_stop: config.cache.save_on_stop,
         }),
         cache_proxy: prepared.cache_proxy.as_ref().map(cache_proxy::PreparedProxy::addresses),

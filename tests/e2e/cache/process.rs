@@ -101,9 +101,14 @@ impl CacheProcess {
     }
 
     /// Asks it to stop, and expects that it does, without anything left behind.
-    pub(crate) fn stop(mut self) {
+    pub(crate) fn stop(self) {
+        self.stop_by(rustix::process::Signal::TERM);
+    }
+
+    /// Like [`CacheProcess::stop`], with another signal.
+    pub(crate) fn stop_by(mut self, signal: rustix::process::Signal) {
         let id = rustix::process::Pid::from_raw(i32::try_from(self.child.id()).unwrap()).unwrap();
-        rustix::process::kill_process(id, rustix::process::Signal::TERM).unwrap();
+        rustix::process::kill_process(id, signal).unwrap();
         let status =
             eventually("the cache-proxy stops", || self.child.try_wait().unwrap().ok_or_else(|| self.printed()));
         let printed = self.printed();

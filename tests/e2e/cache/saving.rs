@@ -46,6 +46,19 @@ fn keys_of_every_type_survive_a_stop_and_their_times_run_on() {
     cache.stop();
 }
 
+#[cfg(target_os = "linux")]
+#[test]
+fn keys_survive_a_closing_terminal() {
+    let dir = tempfile::tempdir().unwrap();
+    // The tests themselves may run under `nohup`.
+    let mut heeding = Command::new("env");
+    heeding.arg("--default-signal=HUP").arg(binary_path());
+    let cache = CacheProcess::start_by(heeding, dir.path(), "", "");
+    cache.say("lpush celery job");
+    cache.stop_by(rustix::process::Signal::HUP);
+    assert_eq!(start(dir.path(), "").say("rpop celery"), "job");
+}
+
 #[test]
 fn one_setting_turns_saving_off() {
     let dir = tempfile::tempdir().unwrap();
@@ -123,4 +136,31 @@ fn a_smaller_cache_loads_what_fits() {
     let keys: usize = cache.say("dbsize").parse().unwrap();
     assert!((2..=9).contains(&keys), "{keys}");
     assert_eq!(cache.say("rpop celery"), "job");
+    assert!(cache.printed().contains("so some were evicted"), "{}", cache.printed());
+}
+
+#[test]
+fn a_cache_that_evicted_nothing_evicts_nothing_without_its_configuration() {
+    let dir = tempfile::tempdir().unwrap();
+    let cache = start(dir.path(), "when_full: refuse");
+    for number in 0..24 {
+        cache.say(&format!("setrange page:{number} 1000000 x"));
+    }
+    cache.stop();
+    assert_eq!(start(dir.path(), "memory: 8MiB").say("dbsize"), "24");
+}
+
+#[test]
+fn durable_keys_that_nothing_names_stop_the_start() {
+    let dir = tempfile::tempdir().unwrap();
+    let cache = start(dir.path(), "durable_databases: [0]");
+    cache.say("lpush celery job");
+    cache.stop();
+    // Earlier builds did not write this file.
+    fs::remove_file(dir.path().join("data/cache/durable")).unwrap();
+    let config = dir.path().join("outrigger.yaml");
+    fs::write(&config, fs::read_to_string(&config).unwrap().replace("durable_databases: [0]", "")).unwrap();
+    let failed = Command::new(binary_path()).arg("cache-proxy").arg("--config").arg(&config).output().unwrap();
+    assert!(String::from_utf8_lossy(&failed.stderr).contains("no setting names them"), "{failed:?}");
+    assert_eq!(start(dir.path(), "durable_databases: [0]").say("llen celery"), "1");
 }
