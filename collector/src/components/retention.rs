@@ -4,7 +4,7 @@ use crate::error::CollectorError;
 use basics::{Clock, Disk};
 use engine::expiry::RetentionRules;
 use engine::retention::RetentionSettings;
-use maintenance::{ConfiguredRetention, ExpiringStore, Expiry, Retention};
+use maintenance::{ConfiguredRetention, ExpiringStore, Expiry, Retention, StoredRun};
 use metric_store::MetricStore;
 use pipeline::{Telemetry, TenantDirectory};
 use record_store::RecordStore;
@@ -49,11 +49,31 @@ impl DirectoryRetention {
         let mut stores = Vec::new();
         for store in records.iter().cloned() {
             let signal = Telemetry::from(store.signal());
+            let tenants = self.tenants.clone();
+            let in_memory = store.clone();
+            let unsealed = Box::new(move || unsealed_runs(&in_memory, &tenants));
             let manifest = Box::new(move || store.parts().lifecycle().manifest());
-            stores.push(ExpiringStore { signal, rules: self.rules(signal), manifest });
+            stores.push(ExpiringStore { signal, rules: self.rules(signal), manifest, unsealed });
         }
         let manifest = Box::new(move || metrics.lifecycle().manifest());
-        stores.push(ExpiringStore { signal: Telemetry::Metrics, rules: self.rules(Telemetry::Metrics), manifest });
+        let unsealed = Box::new(Vec::new);
+        stores.push(ExpiringStore {
+            signal: Telemetry::Metrics,
+            rules: self.rules(Telemetry::Metrics),
+            manifest,
+            unsealed,
+        });
         Expiry::open(self.disk.clone(), self.data_dir.clone(), self.clock.clone(), self.retention.clone(), stores)
     }
+}
+
+fn unsealed_runs(store: &RecordStore, tenants: &TenantDirectory) -> Vec<StoredRun> {
+    let mut runs = Vec::new();
+    for (_, tenant) in tenants.all() {
+        for batch in store.parts().snapshot(tenant).batches() {
+            let times = batch.time_range();
+            runs.push(StoredRun { tenant, time_min: times.start, time_max: times.end, bytes: batch.memory_bytes() });
+        }
+    }
+    runs
 }

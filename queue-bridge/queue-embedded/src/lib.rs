@@ -55,9 +55,10 @@ impl EmbeddedQueue {
             queue_engine::open(settings, engine_context)?;
         drop(no_backup);
         log_opened(&report);
-        let data = StoredData { shortest_retention: SubscriptionSettings::default().dead_kept_for, newest: None };
+        let shortest_retention = SubscriptionSettings::default().dead_kept_for;
+        let data = StoredData { shortest_retention, newest: engine.newest_overdue_death() };
         let expiry_clock = Arc::new(ExpiryClock::open(context.disk.clone(), &dir, engine.steady_clock(), data));
-        engine.expire_dead_letters_by(expiry_clock.clone());
+        engine.end_retention_by(expiry_clock.clone());
         let health = context.health.clone();
         let threads = Threads::start(engine.clone(), wal_writer, segment_preparer, health, maintenance, expiry_clock)?;
         Ok(EmbeddedQueue { engine, waiters, running: Mutex::new(Some((threads, lock))) })

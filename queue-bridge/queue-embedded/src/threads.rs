@@ -71,7 +71,7 @@ fn maintain(
     let mut logged = None;
     while stopped.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
         if let Some(_no_backup) = lock.try_hold() {
-            expiry_clock.maintain(&|| engine.longest_dead_letter_retention());
+            expiry_clock.maintain(&|| engine.longest_retention());
             if let Err(error) = engine.maintain() {
                 tracing::warn!(error = error_chain(&error).as_str(), "a queue checkpoint failed and will be retried");
             }

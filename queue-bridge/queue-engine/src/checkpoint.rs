@@ -164,8 +164,10 @@ impl Engine {
             used > self.shared.settings.storage_bytes_max / 10 * 9 || self.shared.is_disk_full.load(Ordering::Relaxed)
         };
         let now = self.shared.now();
-        ends.iter()
-            .filter_map(move |(topic, sealed_to)| plan(&self.shared.lock(), *topic, *sealed_to, now, is_short_of_space))
+        let replay_time = now.shown(self.retention_time(now).min(now.steady));
+        ends.iter().filter_map(move |(topic, sealed_to)| {
+            plan(&self.shared.lock(), *topic, *sealed_to, now, replay_time, is_short_of_space)
+        })
     }
 
     /// Makes a checkpoint at once.
@@ -406,10 +408,17 @@ impl QueueState {
 }
 
 /// Plans one topic; `None` when there is nothing to do.
-fn plan(state: &QueueState, id: u32, sealed_to: u64, now: Now, is_short_of_space: bool) -> Option<TopicPlan> {
+fn plan(
+    state: &QueueState,
+    id: u32,
+    sealed_to: u64,
+    now: Now,
+    replay_time: basics::Timestamp,
+    is_short_of_space: bool,
+) -> Option<TopicPlan> {
     let topic = state.topics.get(&id)?;
     let subscriptions = topic.subscriptions.values().filter_map(|id| state.subscriptions.get(id)).collect();
-    let evaluated = CompactionInput { topic, subscriptions, now, sealed_to, is_short_of_space };
+    let evaluated = CompactionInput { topic, subscriptions, now, replay_time, sealed_to, is_short_of_space };
     let (jobs, messages) = evaluated.decide();
     let frees = messages.len() < topic.recent.partition_point(|message| message.sequence() <= sealed_to)
         || jobs.iter().any(|job| !matches!(job, Job::Rewrite { kept: None, .. }));

@@ -47,6 +47,8 @@ pub(crate) struct CompactionInput<'s> {
     pub(crate) topic: &'s Topic,
     pub(crate) subscriptions: Vec<&'s Subscription>,
     pub(crate) now: Now,
+    /// The time by which settled messages expire. It is behind the wall clock after a jump.
+    pub(crate) replay_time: Timestamp,
     /// Messages in memory behind this one are left where they are.
     pub(crate) sealed_to: u64,
     /// The queue is running out of disk space, so messages kept only for replay are deleted.
@@ -60,7 +62,7 @@ impl CompactionInput<'_> {
     }
 
     fn is_replayable(&self, published_at: Timestamp) -> bool {
-        !self.is_short_of_space && published_at.saturating_add(self.topic.settings.retention) > self.now.wall
+        !self.is_short_of_space && published_at.saturating_add(self.topic.settings.retention) > self.replay_time
     }
 
     /// What is to be done about the parts, and the messages in memory that have to be stored in new ones. While the topic is

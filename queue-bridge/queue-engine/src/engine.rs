@@ -55,8 +55,8 @@ pub struct Engine {
 pub(crate) struct EngineShared {
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) clocks: Clocks,
-    /// See [`Engine::expire_dead_letters_by`].
-    pub(crate) dead_letter_clock: std::sync::OnceLock<Arc<dyn basics::Clock>>,
+    /// See [`Engine::end_retention_by`].
+    pub(crate) retention_clock: std::sync::OnceLock<Arc<dyn basics::Clock>>,
     pub(crate) run_id: u64,
     pub(crate) settings: EngineSettings,
     pub(crate) parts_dir: PathBuf,

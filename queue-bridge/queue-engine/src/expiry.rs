@@ -27,25 +27,35 @@ impl Engine {
         Arc::new(self.shared.clocks.steady())
     }
 
-    /// Lets dead letters expire by a clock that may stay behind [`Engine::steady_clock`].
-    pub fn expire_dead_letters_by(&self, clock: Arc<dyn Clock>) {
-        self.shared.dead_letter_clock.get_or_init(|| clock);
+    /// Lets dead letters and settled messages expire by a clock that may stay behind [`Engine::steady_clock`].
+    pub fn end_retention_by(&self, clock: Arc<dyn Clock>) {
+        self.shared.retention_clock.get_or_init(|| clock);
     }
 
-    /// The longest time for which any subscription keeps dead letters.
-    pub fn longest_dead_letter_retention(&self) -> Duration {
+    /// The longest time for which dead letters or settled messages are kept.
+    pub fn longest_retention(&self) -> Duration {
         let state = self.shared.lock();
-        state.subscriptions.values().map(|subscription| subscription.settings.dead_kept_for).max().unwrap_or_default()
+        let dead_letters = state.subscriptions.values().map(|subscription| subscription.settings.dead_kept_for);
+        let replays = state.topics.values().map(|topic| topic.settings.retention);
+        dead_letters.chain(replays).max().unwrap_or_default()
     }
 
-    fn dead_letter_time(&self, now: Now) -> Timestamp {
-        self.shared.dead_letter_clock.get().map_or(now.steady, |clock| clock.now())
+    /// When the newest dead letter died that is beyond its retention. The last run ended before it was, or would have removed it.
+    pub fn newest_overdue_death(&self) -> Option<Timestamp> {
+        let now = self.shared.now().steady;
+        let state = self.shared.lock();
+        state.subscriptions.values().filter_map(|subscription| subscription.newest_overdue_death(now)).max()
+    }
+
+    /// The time by which retention ends, on the steady clock.
+    pub(crate) fn retention_time(&self, now: Now) -> Timestamp {
+        self.shared.retention_clock.get().map_or(now.steady, |clock| clock.now())
     }
 
     /// Scans some subscriptions for expired messages.
     pub(crate) fn end_expired(&self, maintenance: &mut Maintenance) -> Result<(), QueueError> {
         let now = self.shared.now();
-        let dead_time = self.dead_letter_time(now);
+        let dead_time = self.retention_time(now);
         for _ in 0..EXAMINED_MAX / EXAMINED_AT_ONCE {
             let (found, next) = {
                 let state = self.shared.lock();
@@ -152,7 +162,7 @@ impl Engine {
         let mut changes = Changes::new(&mut state, subscription);
         let Some(of) = changes.subscription() else { return Ok(0) };
         let expired = of.expired(now, CHANGED_AT_ONCE);
-        let dead = of.excess_dead(self.dead_letter_time(now), CHANGED_AT_ONCE);
+        let dead = of.excess_dead(self.retention_time(now), CHANGED_AT_ONCE);
         let keys: BTreeSet<u64> = expired.iter().filter_map(|sequence| Some(of.get(*sequence)?.key)).collect();
         of.counts.expired += expired.len() as u64;
         let old = dead.iter().filter(|(_, is_old)| *is_old).count();

@@ -122,7 +122,7 @@ pub fn open(settings: EngineSettings, context: EngineContext) -> Result<OpenedEn
         state: Mutex::new(state),
         on_ready,
         is_disk_full: AtomicBool::new(false),
-        dead_letter_clock: std::sync::OnceLock::new(),
+        retention_clock: std::sync::OnceLock::new(),
         is_space_wanted: AtomicBool::new(false),
         stored_bytes,
         memory: Mutex::new(memory),

@@ -320,6 +320,12 @@ impl Subscription {
         open.is_some_and(|open| open.state != OpenState::Leased || open.due().is_past(now))
     }
 
+    /// When the newest dead letter died that is too old at `now`.
+    pub(crate) fn newest_overdue_death(&self, now: Timestamp) -> Option<Timestamp> {
+        let deaths = self.dead.by_age.iter().map(|(since, _)| *since);
+        deaths.take_while(|since| since.saturating_add(self.settings.dead_kept_for) <= now).last()
+    }
+
     /// Up to `count_max` dead letters beyond the subscription's limits, oldest first, and whether each is too old.
     pub(crate) fn excess_dead(&self, now: Timestamp, count_max: usize) -> Vec<(u64, bool)> {
         let mut bytes = self.dead.bytes;

@@ -105,6 +105,24 @@ fn remembered_rules_go_on_keeping_their_records() {
 }
 
 #[test]
+fn records_that_are_still_in_memory_are_listed_before_they_are_removed() {
+    let dir = tempfile::tempdir().unwrap();
+    let process = start_ready(&plan(&dir, "  logs: { retention: 1y, head_age: 1d }\n"));
+    send_json(&process, "/v1/logs", &logs_at([(now_ns() - 100 * DAY_NS, "kept")]));
+    process.kill().unwrap();
+    let unset = plan(&dir, "  logs: { head_age: 1d }\n");
+    std::fs::remove_file(unset.data_dir.join("retention")).unwrap();
+
+    let process = start_ready(&unset);
+    let listed = command(&process, &["data", "confirm-expiry"]);
+    assert!(listed.contains("of logs from"), "{listed}");
+    process.kill().unwrap();
+
+    let process = start_ready(&plan(&dir, "  logs: { retention: 50d, head_age: 1d }\n"));
+    testkit::eventually("the removal is logged", || process.printed().contains("the configured retention removes"));
+}
+
+#[test]
 fn a_directory_that_remembers_nothing_keeps_old_data_until_a_setting_or_a_command_confirms() {
     let dir = tempfile::tempdir().unwrap();
     let process = start_ready(&plan(&dir, A_YEAR));
@@ -176,6 +194,9 @@ mod suite_faults {
         store(&process, &[7, 1]);
         add_dead_letter(&process, "orders", "{}");
         assert!(process.terminate(DEADLINE).unwrap().success());
+
+        // Earlier builds did not write this file.
+        std::fs::remove_file(dir.path().join("data/queue/expiry-clock")).unwrap();
 
         let wrong = ahead(365, right.clone());
         for plan in [&wrong, &wrong, &right, &wrong] {

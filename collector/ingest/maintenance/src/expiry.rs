@@ -7,7 +7,7 @@
 //! Size limits always apply. Start at [`Expiry::time_for`].
 
 use crate::retention::Retention;
-use basics::{ByteSize, Clock, Disk, Timestamp, error_chain};
+use basics::{ByteSize, Clock, Disk, TenantId, Timestamp, error_chain};
 use engine::expiry::RetentionRules;
 use engine::manifest::ManifestState;
 use parking_lot::Mutex;
@@ -49,9 +49,24 @@ pub struct ExpiringStore {
     pub rules: RetentionRules,
     /// Returns its current list of parts.
     pub manifest: Box<dyn Fn() -> Arc<ManifestState> + Send + Sync>,
+    /// Returns the batches that are still in memory.
+    pub unsealed: Box<dyn Fn() -> Vec<StoredRun> + Send + Sync>,
 }
 
-/// The parts of one store that may hold data beyond its retention.
+/// A part, or a batch in memory.
+#[derive(Debug, Clone, Copy)]
+pub struct StoredRun {
+    /// Whose records it has.
+    pub tenant: TenantId,
+    /// The time of its oldest record.
+    pub time_min: Timestamp,
+    /// No record is later.
+    pub time_max: Timestamp,
+    /// Its size.
+    pub bytes: u64,
+}
+
+/// The parts and batches of one store that may hold data beyond its retention.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct OverdueData {
     /// The store.
@@ -129,8 +144,7 @@ impl Expiry {
             if kept.is_shortened
                 && let Some(removed) = store.overdue(self.time_for(store.signal))
             {
-                let OverdueData { oldest, until, bytes, .. } = removed;
-                tracing::warn!(signal, %oldest, %until, bytes, "the configured retention removes stored data");
+                removed.log_removal();
                 notes.push(format!("the configured retention removes {removed}"));
             }
         }
@@ -209,6 +223,18 @@ impl Expiry {
         }
     }
 
+    /// Warns once of the records that a shorter setting removes, and that the replay has brought back since [`Expiry::begin`].
+    pub(crate) fn log_replayed_removals(&self) {
+        for store in &self.stores {
+            let is_shortened = self.retention.lock().signals[&store.signal].is_shortened;
+            if is_shortened && let Some(removed) = store.overdue_among(&(store.unsealed)(), self.time_for(store.signal))
+            {
+                removed.log_removal();
+                self.retention.lock().signals.entry(store.signal).and_modify(|kept| kept.is_shortened = false);
+            }
+        }
+    }
+
     fn is_retention_unknown(&self, store: &ExpiringStore) -> bool {
         let retention = self.retention.lock();
         let kept = &retention.signals[&store.signal];
@@ -216,31 +242,52 @@ impl Expiry {
             return false;
         }
         // Admission has rejected anything this old since then, so only an earlier, longer retention explains it.
-        let far_older = retention.remembered_since.saturating_sub(kept.policy.default + FAR_BEYOND);
+        // The first start may have had a clock that was ahead.
+        let since = retention.remembered_since.min(self.wall.now());
+        let far_older = since.saturating_sub(kept.policy.default + FAR_BEYOND);
         drop(retention);
-        let manifest = (store.manifest)();
-        manifest.parts().any(|part| part.time_min < far_older && manifest.is_live(part.id))
+        store.runs().iter().any(|run| run.time_min < far_older)
     }
 }
 
 impl ExpiringStore {
-    /// The parts that may have records beyond their retention at `now`.
-    fn overdue(&self, now: Timestamp) -> Option<OverdueData> {
+    /// Its batches and parts. Batches are read first, so that one that is sealed meanwhile is not missed.
+    fn runs(&self) -> Vec<StoredRun> {
+        let mut runs = (self.unsealed)();
         let manifest = (self.manifest)();
-        let mut overdue: Option<OverdueData> = None;
         for part in manifest.parts().filter(|part| manifest.is_live(part.id)) {
-            let kept_from = now.saturating_sub(self.rules.for_tenant(part.tenant).shortest());
-            if part.time_min >= kept_from {
+            let bytes = part.file_bytes();
+            runs.push(StoredRun { tenant: part.tenant, time_min: part.time_min, time_max: part.time_max, bytes });
+        }
+        runs
+    }
+
+    /// What may be beyond its retention at `now`.
+    fn overdue(&self, now: Timestamp) -> Option<OverdueData> {
+        self.overdue_among(&self.runs(), now)
+    }
+
+    fn overdue_among(&self, runs: &[StoredRun], now: Timestamp) -> Option<OverdueData> {
+        let mut overdue: Option<OverdueData> = None;
+        for run in runs {
+            let kept_from = now.saturating_sub(self.rules.for_tenant(run.tenant).shortest());
+            if run.time_min >= kept_from {
                 continue;
             }
-            let until = part.time_max.min(kept_from);
-            let all =
-                overdue.get_or_insert(OverdueData { signal: self.signal, oldest: part.time_min, until, bytes: 0 });
-            all.oldest = all.oldest.min(part.time_min);
+            let until = run.time_max.min(kept_from);
+            let all = overdue.get_or_insert(OverdueData { signal: self.signal, oldest: run.time_min, until, bytes: 0 });
+            all.oldest = all.oldest.min(run.time_min);
             all.until = all.until.max(until);
-            all.bytes += part.file_bytes();
+            all.bytes += run.bytes;
         }
         overdue
+    }
+}
+
+impl OverdueData {
+    fn log_removal(self) {
+        let OverdueData { signal, oldest, until, bytes } = self;
+        tracing::warn!(signal = signal.name(), %oldest, %until, bytes, "the configured retention removes stored data");
     }
 }
 

@@ -15,7 +15,7 @@ mod retention;
 mod sealing;
 mod stores;
 
-pub use expiry::{ExpiringStore, Expiry, HeldData, HoldReason, OverdueData};
+pub use expiry::{ExpiringStore, Expiry, HeldData, HoldReason, OverdueData, StoredRun};
 pub use merger::Merger;
 pub use retention::{ConfiguredRetention, Retention};
 pub use sealing::SealPolicy;
@@ -124,6 +124,7 @@ impl Maintenance {
         }
         self.expire_at = now + timers::scaled(EXPIRY_INTERVAL);
         self.expiry.log_new_holds();
+        self.expiry.log_replayed_removals();
         for schedule in &self.stores {
             schedule.expire(self.expiry.time_for(schedule.plan.signal));
         }

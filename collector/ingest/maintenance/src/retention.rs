@@ -79,8 +79,7 @@ impl Retention {
             let configured = configured.get(&signal).cloned().unwrap_or_default();
             signals.insert(signal, SignalRetention::new(&configured, remembered.policies.get(&signal)));
         }
-        // The first start may have had a clock that was ahead.
-        Ok(Retention { remembered_since: remembered.since.min(now), signals })
+        Ok(Retention { remembered_since: remembered.since, signals })
     }
 
     /// The default retention and the size limit of a signal.

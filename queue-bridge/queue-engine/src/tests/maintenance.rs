@@ -1,6 +1,6 @@
 //! Parts are freed, shrunk and merged singly, and damage is named and passed over.
 
-use super::harness::{Queue, SECOND, message, name, settings, tenant};
+use super::harness::{HandClock, Queue, SECOND, message, name, settings, tenant};
 use crate::compaction::CompactionInput;
 use crate::{Action, DeadReason, EngineSettings, NewMessage, Overflow, TopicSettings, When};
 use std::path::PathBuf;
@@ -59,6 +59,22 @@ fn what_nobody_subscribes_to_stays_and_settled_messages_stay_to_be_replayed() {
     queue.engine.checkpoint().unwrap();
     assert_eq!(queue.kept_ids(), ["b"]);
     queue.clock.pass(3600 * SECOND);
+    queue.engine.checkpoint().unwrap();
+    assert!(queue.kept_ids().is_empty());
+}
+
+#[test]
+fn settled_messages_stay_while_the_clock_of_retention_is_held_back() {
+    let queue = Queue::new();
+    let held = std::sync::Arc::new(HandClock::default());
+    queue.engine.end_retention_by(held.clone());
+    queue.publish_ids(&["a"]);
+    let delivery = queue.pull("billing", 1).remove(0);
+    queue.settle("billing", delivery.receipt, Action::Ack);
+    queue.clock.pass(365 * 86_400 * SECOND);
+    queue.engine.checkpoint().unwrap();
+    assert_eq!(queue.kept_ids(), ["a"]);
+    held.pass(3600 * SECOND);
     queue.engine.checkpoint().unwrap();
     assert!(queue.kept_ids().is_empty());
 }
@@ -313,7 +329,8 @@ fn a_checkpoint_leaves_messages_alone_that_came_after_its_mark() {
     let subscriptions = state.subscriptions.values().collect();
     let now = queue.engine.shared.now();
     let (jobs, messages) =
-        CompactionInput { topic, subscriptions, now, sealed_to: 0, is_short_of_space: false }.decide();
+        CompactionInput { topic, subscriptions, now, replay_time: now.wall, sealed_to: 0, is_short_of_space: false }
+            .decide();
     assert!(jobs.is_empty() && messages.is_empty());
 }
 

@@ -91,3 +91,14 @@ fn the_sample_file_opens_and_a_damaged_one_confirms_nothing() {
     assert_eq!(start_on(sample).policy, Policy { default: 365 * DAY, rules: vec![debug_for(30), gateway_for(730)] });
     assert!(!start_on(&sample[..sample.len() - 1]).is_confirmed);
 }
+
+#[test]
+fn a_start_with_the_clock_behind_does_not_move_the_beginning_of_the_memory() {
+    let disk = empty_disk();
+    let since = [9, 2, 11].map(|now| {
+        let retention = Retention::read(&disk, Path::new(DIR), &BTreeMap::new(), Timestamp(now)).unwrap();
+        retention.save(&disk, Path::new(DIR)).unwrap();
+        retention.remembered_since
+    });
+    assert_eq!(since, [Timestamp(9); 3]);
+}
