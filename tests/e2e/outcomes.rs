@@ -91,6 +91,7 @@ fn a_pipeline_that_would_remove_data_is_refused_and_other_setup_is_acknowledged(
         ("GET /_ingest/pipeline/scrub", "", 404),
         ("PUT /_ingest/pipeline/geo", r#"{"processors":[{"geoip":{"field":"ip"}}]}"#, 200),
         ("GET /_ingest/pipeline/filebeat-8.19.0-nginx-access-pipeline", "", 200),
+        ("GET /_ingest/pipeline/winlogbeat-8.19.0-routing", "", 200),
         ("PUT /_index_template/logs", "{}", 200),
         ("PUT /_ilm/policy/logs", r#"{"policy":{"phases":{"delete":{"actions":{"delete":{}}}}}}"#, 200),
     ] {

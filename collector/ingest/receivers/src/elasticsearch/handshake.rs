@@ -12,6 +12,11 @@ use serde_json::json;
 const VERSION: &str = "8.19.0";
 const SETUP: [&str; 5] = ["_index_template", "_template", "_component_template", "_ilm", "_data_stream"];
 
+/// True for `winlogbeat-8.19.0-routing`. A Beat uploads the pipelines of its modules unless they exist, and sends nothing if that fails.
+fn is_pipeline_of_beat(name: &str) -> bool {
+    name.split_once('-').is_some_and(|(program, _)| program.ends_with("beat"))
+}
+
 /// Answers a request that carries no documents.
 pub(super) fn respond(method: &Method, path: &str) -> Response<ReplyBody> {
     let is_read = matches!(*method, Method::GET | Method::HEAD);
@@ -33,7 +38,7 @@ pub(super) fn respond(method: &Method, path: &str) -> Response<ReplyBody> {
         ["_xpack"] if is_read => {
             json!({ "license": licence, "features": { "ilm": { "available": false, "enabled": false } } })
         }
-        ["_ingest", "pipeline", name] if is_read && name.starts_with("filebeat-") => json!({ "acknowledged": true }),
+        ["_ingest", "pipeline", name] if is_read && is_pipeline_of_beat(name) => json!({ "acknowledged": true }),
         ["_ingest", "pipeline", ..] if is_read => return json_reply(StatusCode::NOT_FOUND, "{}"),
         [kind, _, ..] if SETUP.contains(&kind) && *method != Method::DELETE => json!({ "acknowledged": true }),
         // Acknowledged records are durable, and are found without either.
