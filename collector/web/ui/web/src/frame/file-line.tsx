@@ -36,6 +36,8 @@ const text = texts({
         '다른 시간대의 데이터(비교 기준 구간 포함)',
       'the rules, annotations and silences of alerts': '알림의 규칙, 어노테이션, 음소거',
       'saved views, caches, queues and ingest counters': '저장된 보기, 캐시, 큐, 수집 카운터',
+      'masking in free text for secrets that are too short to tell from other words':
+        '다른 단어와 구별하기에 너무 짧은 비밀 값의 본문 내 마스킹',
       'masking in free text for some values of the chosen fields: too short, long or many':
         '선택한 필드 값 일부의 본문 내 마스킹(너무 짧거나 길거나 많음)',
     },

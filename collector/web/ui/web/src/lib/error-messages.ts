@@ -63,6 +63,10 @@ const KOREAN: [english: string, korean: string][] = [
     '메모리가 부족해 저장하지 못했습니다. 구간을 줄이거나 collector.query.memory를 늘리세요',
   ],
   [
+    'the incident cannot be saved: it has too many different secrets to mask; choose a shorter range',
+    '마스킹할 비밀 값이 너무 많아 저장하지 못했습니다. 구간을 줄이세요',
+  ],
+  [
     'the incident cannot be saved: it would be too large to open; choose a shorter range',
     '파일이 너무 커서 저장하지 못했습니다. 구간을 줄이세요',
   ],
