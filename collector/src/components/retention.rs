@@ -47,12 +47,13 @@ impl DirectoryRetention {
     /// Opens the expiry of these stores.
     pub(crate) fn expiry(&self, records: &[Arc<RecordStore>], metrics: Arc<MetricStore>) -> Expiry {
         let mut stores = Vec::new();
-        for store in records.iter().cloned() {
+        for store in records {
             let signal = Telemetry::from(store.signal());
             let tenants = self.tenants.clone();
             let in_memory = store.clone();
             let unsealed = Box::new(move || unsealed_runs(&in_memory, &tenants));
-            let manifest = Box::new(move || store.parts().lifecycle().manifest());
+            let on_disk = store.clone();
+            let manifest = Box::new(move || on_disk.parts().lifecycle().manifest());
             stores.push(ExpiringStore { signal, rules: self.rules(signal), manifest, unsealed });
         }
         let manifest = Box::new(move || metrics.lifecycle().manifest());

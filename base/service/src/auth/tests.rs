@@ -171,7 +171,7 @@ fn digests_are_the_same_only_when_every_byte_is() {
 fn without_credentials_everybody_on_loopback_is_the_local_caller() {
     let auth = Auth::new(None, Vec::new());
     assert!(!auth.is_configured());
-    let all = "ingest,query,queue,cache,alerts,admin";
+    let all = "ingest,query,edit,queue,cache,alerts,admin";
     assert_eq!(who(&auth, &[], None), format!("anonymous@default {all}"));
     assert_eq!(
         who(&auth, &[("x-scope-orgid", "_self")], None),

@@ -126,7 +126,7 @@ mod suite_properties {
 
     #[test]
     fn each_of_500_failing_services_opens_an_incident_with_its_own_exception() {
-        let scene = fleet(500, |number, record| Some(with(failed(record), "error.type", &*format!("Error{number}"))));
+        let scene = fleet(500, |number, record| Some(with(failed(record), "error.type", &format!("Error{number}"))));
         let mut tracked = Vec::new();
         assert_eq!(watch(&scene, 12 * 60 + 30, &mut tracked).len(), 500);
         let open = watch(&scene, 15 * 60 + 30, &mut tracked);
