@@ -204,7 +204,7 @@ mod suite_limits {
         let dir = tempfile::tempdir().unwrap();
         let process = start_with_budget(dir.path(), "");
         for (path, content_type, body, status) in [
-            ("/api/v2/spans", "application/json", format!("[{}]", span(4_000)).into_bytes(), 400),
+            ("/api/v2/spans", "application/json", format!("[{}]", span(4_000)).into_bytes(), 202),
             ("/api/v2/spans", "application/json", format!("[{}]", vec![span(10); 400].join(",")).into_bytes(), 413),
             ("/v1/logs", "application/x-protobuf", unused_resource, 200),
         ] {
@@ -217,6 +217,7 @@ mod suite_limits {
             assert!(peak <= BUDGET_KIB, "{path}: {peak} KiB were resident");
             assert_eq!(response.status, status, "{path}: {}", response.text());
         }
+        assert_eq!(crate::endings::balanced_spans(&process).stored, 1, "the large span is kept, truncated");
         stopped_cleanly(process);
     }
 
