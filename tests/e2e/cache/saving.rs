@@ -112,7 +112,10 @@ fn saved_keys_become_durable_with_a_setting_and_stay_so_without_it() {
     let cache = start(dir.path(), "");
     cache.talk(&["set session:7 kim", "set plain 1", "select 1", "lpush celery job"]);
     cache.stop();
-    drop(start(dir.path(), "durable_databases: [1]\n  namespaces: [{ name: session, durable: true }]"));
+    let cache = start(dir.path(), "durable_databases: [1]\n  namespaces: [{ name: session, durable: true }]");
+    // A process that is killed before it serves a client leaves the saved keys in place.
+    assert_eq!(cache.say("get plain"), "1");
+    drop(cache);
 
     let lines = ["get plain", "get session:7", "select 1", "llen celery"];
     let cache = start(dir.path(), "");
