@@ -14,14 +14,14 @@ mod shapes;
 
 use crate::harmless::{ValueContext, is_one_of};
 use crate::pairs::ends_with_word;
-use crate::slices::{head, tail};
+use crate::slices::{head, run_start, tail};
 use crate::values::{SCHEMES, begins_pair};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use sentence::Evidence;
 use shapes::{
     content, has_digit_and_letter, is_generated, is_kubernetes_name, is_message, is_password_like, is_stand_in,
-    is_state, is_word,
+    is_state, is_word, names_secret,
 };
 use std::ops::Range;
 
@@ -40,8 +40,7 @@ pub(crate) const FIELDS: &[&str] = &[
     "*cookies",
     "*header.cookie.*",
     "*headers.cookie.*",
-    "req.cookies.*",
-    "request.cookies.*",
+    "*cookies.*",
     "*password",
     "*password1",
     "*password2",
@@ -62,6 +61,7 @@ pub(crate) const FIELDS: &[&str] = &[
     "*secret",
     "*secret_key",
     "*secret_key_base",
+    "*secret_key_fallbacks",
     "*secret_access_key",
     "*shared_access_key",
     "*private_key",
@@ -82,6 +82,12 @@ pub(crate) const PATTERNS: &[ReadyPattern] = &[
     (r#"(?-u)jdbc:oracle:\w+:\w+/(?<secret>[^\s@"]+)@"#, always),
     (r"(?i-u)\b(?:with|encrypted|login|(?:user|role) \w+) password '(?<secret>(?:[^'\n]|'')+)'", always),
     (r"(?i-u)['`\w] identified (?:with \w+ )?by '(?<secret>(?:[^'\n]|'')+)'", always),
+    (r#"(?im-u)^(?:requirepass|masterauth) "?(?<secret>[^\s"]+)"?\r?$"#, always),
+    (r#"(?i-u)\bconfig set (?:requirepass|masterauth) "?(?<secret>[^\s"]+)"#, always),
+    // Objects as Python and Java print them.
+    (r"(?-u)<Authorization (?:Token|Bearer|Basic|Digest) (?<secret>[^<>\n]+)>", always),
+    (r#"(?-u)Cookie[({\[](?:version=\d, )?name='?[\w.-]+'?, value='?(?<secret>[^\s'",)}\]]+)"#, always),
+    (r"(?-u)<Cookie [\w.-]+=(?<secret>[^\s<>]+) for ", always),
     (r"(?-u)\bBearer[ +](?<secret>[\w.~+/-]{7,}[\w~+/-]=*)", is_bearer_token),
     (r"(?i-u)\bbearer[ +](?<secret>[\w.~+/-]{15,}[\w~+/-]=*)", is_generated),
     (r"(?-u)\bBasic (?<secret>[A-Za-z0-9+/]{8,}=*)", is_user_and_password),
@@ -121,11 +127,34 @@ pub(crate) const PATTERNS: &[ReadyPattern] = &[
 ];
 
 /// After these words, `token` is a credential. It may also be a word of a model, a coin, a lock or a position in a list.
-const TOKEN_OWNERS: [&str; 22] = [
-    "access", "refresh", "id", "auth", "oauth", "api", "bearer", "session", "security", "private", "secret", "jwt",
-    "bot", "admin", "root", "github", "gitlab", "slack", "vault", "consul", "npm", "registry",
+const TOKEN_OWNERS: [&str; 25] = [
+    "access",
+    "refresh",
+    "id",
+    "auth",
+    "oauth",
+    "api",
+    "bearer",
+    "session",
+    "security",
+    "private",
+    "secret",
+    "jwt",
+    "bot",
+    "admin",
+    "root",
+    "github",
+    "gitlab",
+    "slack",
+    "vault",
+    "consul",
+    "npm",
+    "registry",
+    "csrf",
+    "xsrf",
+    "csrfmiddleware",
 ];
-/// In `page.token`, these words say that the token is no credential.
+/// In `page.token` and `fencing token`, these words say that the token is no credential.
 const POSITION_WORDS: [&str; 12] = [
     "page",
     "next",
@@ -181,8 +210,9 @@ impl CredentialKey {
     pub(crate) fn from_path(path: &[u8]) -> Option<CredentialKey> {
         let words = words_of(path);
         let has_word = |wanted: &[&str]| words.iter().any(|word| is_one_of(word, wanted));
-        let is_suffix =
-            |word: &&&[u8]| is_one_of(word, &["value", "values", "header", "base", "confirm", "confirmation"]);
+        let is_suffix = |word: &&&[u8]| {
+            is_one_of(word, &["value", "values", "header", "base", "fallbacks", "confirm", "confirmation"])
+        };
         let mut earlier = words.iter().rev().skip_while(is_suffix).copied();
         let last = earlier.next()?;
         let previous = earlier.next().unwrap_or_default();
@@ -191,6 +221,9 @@ impl CredentialKey {
         };
         let kind = if has_word(&["cookie", "cookies"]) && has_word(&["header", "headers", "req", "request"]) {
             Kind::Password
+        } else if has_word(&["cookies"]) && !ends_with_word(last, "cookies") && !is_credential_word(last) {
+            // A map of cookies also holds preferences.
+            Kind::Generated
         } else if ends_with_word(last, "authorization") {
             Kind::Authorization
         } else if ends_with_word(last, "cookie") || ends_with_word(last, "cookies") {
@@ -254,9 +287,23 @@ impl CredentialKey {
             Kind::Pwd => is_enough && !matches!(value, [b'/' | b'~', ..] | [_, b':', b'\\' | b'/', ..]),
             Kind::ApiKey => is_enough && !is_request_type(value, is_label),
             Kind::Secret => is_enough && is_password_like(value) && !is_kubernetes_name(value, is_label),
-            Kind::Generated => is_enough && is_generated(value),
+            Kind::Generated => is_enough && is_generated(value) && !follows_position_word(context),
         }
     }
+}
+
+/// True for the last word of a key that says more than the map which holds it.
+fn is_credential_word(word: &[u8]) -> bool {
+    names_secret(word) || ends_with_word(word, "authorization")
+}
+
+/// True for the key in `fencing token: a`.
+fn follows_position_word(context: ValueContext<'_>) -> bool {
+    let ValueContext::Text { text, pair, .. } = context else { return false };
+    let Some(before) = head(text, pair.key.start).strip_suffix(b" ") else { return false };
+    let word = tail(before, run_start(before, before.len(), |byte| byte.is_ascii_graphic()));
+    // In a sentence, `client` and `request` say whose credential follows.
+    is_one_of(word, &POSITION_WORDS) && !is_one_of(word, &["client", "request"])
 }
 
 /// Tests a match of one of [`PATTERNS`] in its text.

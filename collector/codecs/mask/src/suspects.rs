@@ -53,7 +53,7 @@ const PASSES: [&[Literal]; 3] = [
         ("token", is_key_end),
         ("cookie", is_cookie),
         ("rization", is_authorization),
-        ("masterauth", is_key_end),
+        ("masterauth", always),
         ("bearer", is_scheme),
         ("basic", is_scheme),
         ("identified ", is_sql),
@@ -243,7 +243,8 @@ fn has_no_value(rest: &[u8]) -> bool {
 
 fn is_password(bytes: &[u8], key: Range<usize>) -> bool {
     let key = extended(bytes, key, &["word", "wd", "phrase"]);
-    is_key_end(bytes, extended(bytes, key, &["confirmation", "confirm"]))
+    ends_with_word(head(bytes, key.start), "require")
+        || is_key_end(bytes, extended(bytes, key, &["confirmation", "confirm"]))
 }
 
 fn is_secret_key(bytes: &[u8], key: Range<usize>) -> bool {
@@ -252,7 +253,8 @@ fn is_secret_key(bytes: &[u8], key: Range<usize>) -> bool {
     let before =
         if matches!(before.last(), Some(b'_' | b'-' | b'.' | b' ')) { head(before, key.start - 1) } else { before };
     OWNERS.iter().any(|owner| ends_with_word(before, owner))
-        && (tail(bytes, key.end).starts_with(b" BLOCK") || is_key_end(bytes, extended(bytes, key, &["base"])))
+        && (tail(bytes, key.end).starts_with(b" BLOCK")
+            || is_key_end(bytes, extended(bytes, key, &["base", "fallbacks"])))
 }
 
 /// The name of a cookie may follow, as in `headers.cookie.sid`.

@@ -62,7 +62,7 @@ impl Pair {
             [b'\\', b'"' | b'\'', ..] => nested,
             _ if is_header => run_end(text, nested, |byte| !is_line_end(byte)),
             _ if is_json => run_end(text, nested, |byte| !byte.is_ascii_whitespace() && !b",}]".contains(&byte)),
-            [b',' | b' ', ..] if nested > start => nested,
+            rest if nested > start && ends_object(rest) => nested,
             // In logfmt, `password= user=kim` has an empty value.
             _ if start > after && !is_colon && self.separator == self.key.end && begins_pair(text, start) => nested,
             _ => self.bare_end(text, nested),
@@ -176,6 +176,8 @@ impl Pair {
                 b',' => begins_pair(text, end + 1) || begins_member(text, end + 1),
                 b';' => !has_pairs && begins_pair(text, end + 1),
                 b'"' => matches!(text.get(end + 1), Some(b',' | b'}' | b']')),
+                // The end of a line in printed bytes.
+                b'\\' => tail(text, end).starts_with(br"\r\n"),
                 _ => byte.is_ascii_whitespace(),
             };
             if is_end {
@@ -195,6 +197,12 @@ pub(crate) fn form_part(text: &[u8], name_end: usize) -> Option<Range<usize>> {
     let start = text.len() - content.len();
     let content = head(content, memmem::find(content, b"\n--").unwrap_or(content.len()));
     Some(start..start + content.trim_ascii_end().len())
+}
+
+/// True if only closing brackets precede the next separator, as after the list in `<QueryDict: {'a': ['b']}>`.
+fn ends_object(rest: &[u8]) -> bool {
+    let end = run_end(rest, 0, |byte| b")]}>".contains(&byte));
+    rest.get(end).is_none_or(|next| *next == b',' || next.is_ascii_whitespace())
 }
 
 fn is_blank(byte: u8) -> bool {

@@ -70,6 +70,9 @@ pub(super) fn evidence(text: &[u8], pair: &Pair, value: Range<usize>) -> Evidenc
     if is_code(word, tail(text, value.end)) || between.ends_with(b"== ") || between == b"= " {
         return Evidence::None;
     }
+    if between == b" = " && matches!(word, [b'[', b'\'' | b'"', ..]) {
+        return Evidence::Strong;
+    }
     // An assignment in a stack trace is indented, and that in a file of settings is not.
     if between == b" = " && (before.ends_with(b" ") || word.iter().any(|byte| b"_.([".contains(byte))) {
         return if word.iter().any(|byte| b"([".contains(byte)) { Evidence::None } else { Evidence::Weak };

@@ -160,7 +160,7 @@ pub(super) fn names_secret(name: &[u8]) -> bool {
     ["password", "passwd", "pass", "pwd", "pw", "secret", "token", "key"].iter().any(|end| ends_with_word(name, end))
 }
 
-/// True for `3`, `0.25`, `12ms`, `3/5`, a version, a date and an IP address.
+/// True for `3`, `0.25`, `12ms`, `3/5`, a version, a date, a time and an IP address.
 fn is_quantity(value: &[u8]) -> bool {
     let end = run_end(value, 0, |byte| byte.is_ascii_digit() || b".:/-".contains(&byte));
     let number = head(value, end);
@@ -169,6 +169,9 @@ fn is_quantity(value: &[u8]) -> bool {
         // A PIN or a phone number, such as `1234-5678`.
         [] if number.split(|byte| *byte == b'-').filter(is_long_group).count() > 1 => false,
         [] => number.len() < PIN_DIGITS_MIN || !number.iter().all(u8::is_ascii_digit),
+        [b'T' | b' ', time @ ..] if matches!(number, [_, _, _, _, b'-', _, _, b'-', _, _]) => {
+            time.iter().all(|byte| byte.is_ascii_digit() || b":.+-Z".contains(byte))
+        }
         unit => end > 0 && is_one_of(unit, &["ns", "us", "µs", "ms", "s", "m", "h", "d", "%"]),
     }
 }

@@ -50,6 +50,12 @@ fn headers_are_masked() {
         {"req":{"cookies":{"sid":"«a1»"}},"HTTP_COOKIE":"«sid=a»"}
         curl -H 'Authorization: «token abc123»' https://shop
         got Bearer «mF_9.B5f-4.1JqM». Basic «a2ltOmh1bnRlcjI=» too
+        <Authorization Token «9f8a7b6c»> <Authorization Digest «username=kim, response=9f»>
+        Cookie(version=0, name='sessionid', value='«k2j3h4»', port=None) Cookie{name=SESSION, value=«YjQ1», path=/}
+        <RequestsCookieJar[<Cookie sid=«a1b2» for shop/>]>
+        cookies={'sessionid': '«x7k2m9q4w8e1r5t3y6u0»', 'theme': 'dark'}
+        X-CSRFToken: «k2j3h4»↵X-XSRF-TOKEN: «k2j3h4»↵csrfmiddlewaretoken=«k2j3h4»&next=/
+        sent b'GET / HTTP/1.1\r\nCookie: «a=b»\r\nAuthorization: «Basic a2ltOmh1bnRlcjI=»\r\nHost: shop\r\n'
         "#,
     );
 }
@@ -72,6 +78,9 @@ fn passwords_and_secrets_are_masked() {
         password=«$ecret» pwd=«@dmin»
         {"password":"«Tr0ub4dor(3)»","pwd":"«1234-5678»","passwd":"«$uperB»"} postgres://app:«9fK/2aBc»@db/x
         ImmutableMultiDict([('user', 'kim'), ('password', '«Hunter2x7»')]) [('X-Auth-Token', '«9f8a7b6c»')]
+        <QueryDict: {'user': ['kim'], 'password': «['Hunter2x7']»}> SECRET_KEY_FALLBACKS = «['old-key']»
+        port 6379↵requirepass «foobared»↵masterauth "«letmein»"
+        CONFIG SET requirepass «hunter2» by kim
         jdbc:oracle:thin:scott/«tiger»@db:1521/shop
         Server=db;Uid=kim;Pwd=«x1y2»;Database=shop
         psql --password «hunter2» --db-password=«x2» --host db
@@ -141,6 +150,10 @@ fn words_about_credentials_stay() {
         authorization=approved {"authorization":"declined"} {"authorization":"not_required"} authorization=AlwaysAllow
         {"authorization":"Node,RBAC","access_token":"refreshed","refresh_token":"not_found"} access_token=cached
         total_api_token=15320 {"password":"too_short","passwd":"does_not_match"} weak_password=detected
+        last_password=2026-01-01T00:00:00Z {"password":"2026-01-01 09:00:00.123+09:00"}
+        fencing token: 8e557245-73e2-4286-969a-ff57fe326336, next page token=aB3dE6gH9jK2mN5pQ8sT
+        requirepass is not set; check masterauth and requirepass settings
+        <Authorization failed for kim> <Cookie banner shown> cookies={'theme': 'dark', 'visits': '1234'}
         Bearer 0x000005a1 released; password=2027-01-05 password=varchar(255)
         fields = ('password', 'email') + ('password1', 'password2') jdbc:oracle:thin:@//db:1521/shop
         Authorization failed; authorization: denied; Authorization: user kim may not; authorization=allowed
