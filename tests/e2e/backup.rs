@@ -242,11 +242,13 @@ fn a_backup_removes_what_an_interrupted_one_has_left() {
 
 mod suite_proofs {
     #[test]
+    #[ignore = "suite proofs"]
     fn twenty_backups_of_one_process_under_load_are_whole() {
         super::check_together(20);
     }
 
     #[test]
+    #[ignore = "suite proofs"]
     fn twenty_backups_of_bridges_under_load_are_whole() {
         super::check_alone(20);
     }

@@ -261,11 +261,13 @@ mod suite_redis {
     use super::*;
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_python_service_finds_its_cache_with_the_client_it_has() {
         check_client("venv/bin/python", "clients.py");
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_node_service_finds_its_cache_with_the_clients_it_has() {
         check_client("node", "clients.js");
     }
@@ -275,6 +277,7 @@ mod suite_limits {
     use super::*;
 
     #[test]
+    #[ignore = "suite limits"]
     fn a_client_that_lies_or_does_not_read_hurts_nobody_else() {
         check_bounds(CacheProcess::start(""));
     }
@@ -284,6 +287,7 @@ mod suite_proofs {
     use super::*;
 
     #[test]
+    #[ignore = "suite proofs"]
     fn a_durable_value_may_be_larger_than_an_entry_of_the_log() {
         let dir = tempfile::tempdir().unwrap();
         let start = |namespaces: &str| CacheProcess::start_in(dir.path(), &format!("namespaces: [{namespaces}]"), "");

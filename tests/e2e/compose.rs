@@ -133,6 +133,7 @@ mod suite_compose {
     use super::*;
 
     #[test]
+    #[ignore = "suite compose"]
     fn containers_start_the_program_with_configurations_that_it_takes() {
         let dir = tempfile::tempdir().unwrap();
         make_secrets(dir.path());
@@ -158,6 +159,7 @@ mod suite_compose {
     }
 
     #[test]
+    #[ignore = "suite compose"]
     fn ports_of_containers_are_those_that_the_program_listens_on() {
         let compose = compose();
         let ours = ports_of_ours(&compose["services"]);
@@ -206,6 +208,7 @@ mod suite_compose {
     }
 
     #[test]
+    #[ignore = "suite compose"]
     fn the_collector_finds_clickhouse_where_the_first_lines_say() {
         let compose = compose_with(&["--profile", "clickhouse"]);
         let collector = &compose["services"]["collector"];
@@ -223,6 +226,7 @@ mod suite_compose {
 
     /// The exporter runs with the arguments of its container, and is scraped as the file of the profile says.
     #[test]
+    #[ignore = "suite compose"]
     fn the_profile_host_puts_the_machine_on_the_infrastructure_page() {
         require_program("prometheus-node-exporter");
         assert!(file("docker-compose.yml").contains("COMPOSE_PROFILES=host SCRAPE_FILE=scrape-host.yaml"));
@@ -261,6 +265,7 @@ mod suite_compose {
 
     /// The arguments of the container are tried on the server that the tests have.
     #[test]
+    #[ignore = "suite compose"]
     fn the_cache_proxy_finds_valkey_where_it_is() {
         let compose = compose();
         let cache = yaml(&file("docker/cache-proxy.yaml"));
@@ -278,6 +283,7 @@ mod suite_compose {
 
     /// The configurations of both containers are run, with the broker that the tests have.
     #[test]
+    #[ignore = "suite compose"]
     fn the_queue_bridge_keeps_its_messages_in_rabbitmq_and_needs_no_volume() {
         let compose = compose();
         let bridge = &compose["services"]["queue-bridge"];
@@ -319,6 +325,7 @@ mod suite_compose {
 
     /// The binary of this suite may lack Kafka, so only the addresses are compared.
     #[test]
+    #[ignore = "suite compose"]
     fn the_profile_kafka_has_a_broker_at_the_url_that_the_file_names() {
         let text = file("docker-compose.yml");
         let (_, rest) = text.split_once("export COMPOSE_PROFILES=kafka QUEUE_BACKEND_URL=kafka://").unwrap();
@@ -340,6 +347,7 @@ mod suite_compose {
     }
 
     #[test]
+    #[ignore = "suite compose"]
     fn files_of_containers_are_in_the_repository_and_where_their_readers_look() {
         let compose = compose_with(&["--profile", "kafka"]);
         for (name, service) in compose["services"].as_object().unwrap() {
@@ -376,6 +384,7 @@ mod suite_compose {
     }
 
     #[test]
+    #[ignore = "suite compose"]
     fn no_container_gets_a_token_that_can_delete() {
         let dir = tempfile::tempdir().unwrap();
         make_secrets(dir.path());
@@ -399,6 +408,7 @@ mod suite_compose {
 
     /// A mount of one file keeps the old file when an editor replaces it, and with it a revoked token.
     #[test]
+    #[ignore = "suite compose"]
     fn the_token_file_is_in_a_mounted_folder() {
         let compose = compose();
         for service in compose["services"].as_object().unwrap().values().filter(|it| it["image"] == "outrigger") {
@@ -409,6 +419,7 @@ mod suite_compose {
     }
 
     #[test]
+    #[ignore = "suite compose"]
     fn every_container_has_limits_and_our_image_is_never_pulled() {
         let all = compose_with(&["--profile", "clickhouse", "--profile", "kafka", "--profile", "host"]);
         for (name, service) in all["services"].as_object().unwrap() {
@@ -421,6 +432,7 @@ mod suite_compose {
 
     /// The rules are applied by the library with which `docker-compose` packs a context.
     #[test]
+    #[ignore = "suite compose"]
     fn the_build_context_has_the_sources_and_no_secret() {
         let root = repository().canonicalize().unwrap();
         // Cargo lists there every file that the binary was built from.
@@ -456,6 +468,7 @@ mod suite_compose {
     }
 
     #[test]
+    #[ignore = "suite compose"]
     fn dashboards_and_data_sources_know_each_other() {
         let sources = yaml(&file("dashboards/provisioning/datasources/outrigger.yaml"));
         let sources = sources["datasources"].as_array().unwrap();
@@ -495,6 +508,7 @@ mod suite_prometheus {
     use super::*;
 
     #[test]
+    #[ignore = "suite prometheus"]
     fn prometheus_takes_its_configuration() {
         require_program("promtool");
         let path = repository().join("docker/prometheus.yaml");

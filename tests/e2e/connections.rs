@@ -45,6 +45,7 @@ mod suite_limits {
     use super::*;
 
     #[test]
+    #[ignore = "suite limits"]
     fn silent_connections_to_any_port_keep_nobody_out() {
         let limit = getrlimit(Resource::Nofile);
         setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit }).unwrap();

@@ -135,6 +135,7 @@ mod suite_containers {
     }
 
     #[test]
+    #[ignore = "suite containers"]
     fn the_image_serves_its_ports_alone_and_under_compose_where_a_token_is_revoked() {
         let folder = tempfile::tempdir().unwrap();
         let name = format!("outrigger-test-{}", std::process::id());

@@ -372,6 +372,7 @@ mod suite_prometheus {
     use super::*;
 
     #[test]
+    #[ignore = "suite prometheus"]
     fn dashboards_say_only_what_grafana_knows() {
         let dir = real_input_dir().join("boards");
         assert!(dir.join("prepared").is_file(), "Grafana's types are not installed; run `cargo xtask test prometheus`");
@@ -380,6 +381,7 @@ mod suite_prometheus {
     }
 
     #[test]
+    #[ignore = "suite prometheus"]
     fn a_new_version_of_a_service_is_marked_on_the_dashboard_of_services() {
         require_program("promtool");
         let dashboard = fs::read_to_string(repository().join("dashboards/services.json")).unwrap();
@@ -402,6 +404,7 @@ mod suite_prometheus {
     }
 
     #[test]
+    #[ignore = "suite prometheus"]
     fn the_dashboard_of_gateways_counts_a_request_that_two_sidecars_of_istio_report_once() {
         require_program("promtool");
         let series = |reporter: &str, source: &str, code: u16, flags: &str, each_second: u32| {
@@ -433,6 +436,7 @@ mod suite_prometheus {
 
     /// The subscription has moved from `old` to `new`, and the last samples of `old` are not stale yet.
     #[test]
+    #[ignore = "suite prometheus"]
     fn the_dashboard_and_the_alerts_of_the_queue_count_a_subscription_once_and_the_work_of_all_replicas() {
         require_program("promtool");
         let subscription = r#"tenant="default",topic="orders",subscription="billing""#;
@@ -481,6 +485,7 @@ mod suite_prometheus {
     }
 
     #[test]
+    #[ignore = "suite prometheus"]
     fn the_alerts_about_the_bucket_and_clickhouse_fire_for_lasting_trouble_and_not_for_a_backlog_that_shrinks() {
         require_program("promtool");
         let series = [
@@ -511,6 +516,7 @@ mod suite_prometheus {
     }
 
     #[test]
+    #[ignore = "suite prometheus"]
     fn prometheus_counts_each_request_of_the_fleet_and_every_panel_has_data() {
         let dir = tempfile::tempdir().unwrap();
         let plan = ProcessPlan::in_dir(dir.path()).with_fast_timers();

@@ -122,6 +122,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn each_incident_is_found_by_the_commands_that_the_demo_prints() {
         let dir = tempfile::tempdir().unwrap();
         let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
@@ -156,6 +157,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn the_usual_incidents_are_found_again_in_other_ranges() {
         let dir = tempfile::tempdir().unwrap();
         let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
@@ -166,6 +168,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn incidents_that_last_are_found_in_the_first_hour_of_a_store() {
         let dir = tempfile::tempdir().unwrap();
         let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
@@ -216,6 +219,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn what_is_refused_for_now_is_sent_again_and_what_is_rejected_is_reported() {
         const BUSY: &str =
             "HTTP/1.1 503 Service Unavailable\r\nretry-after: 1\r\nconnection: close\r\ncontent-length: 2\r\n\r\n{}";

@@ -10,6 +10,7 @@ mod suite_discovery {
     const GUIDE: &str = "docs/reference/service-discovery.md";
 
     #[test]
+    #[ignore = "suite discovery"]
     fn targets_and_labels_equal_those_of_prometheus() {
         require_root();
         for program in ["dnsmasq", "tinyproxy", "ip"] {

@@ -57,6 +57,7 @@ impl Drop for SmallDisk {
 }
 
 #[test]
+#[ignore = "suite power-cut"]
 fn a_full_disk_refuses_and_recovers_by_itself() {
     let dir = tempfile::tempdir().unwrap();
     // The log begins no new file once a quarter of this disk is left, so the disk is full for it some 16 MiB from here.
@@ -110,6 +111,7 @@ fn push(process: &OutriggerProcess) -> HttpResponse {
 }
 
 #[test]
+#[ignore = "suite power-cut"]
 fn telemetry_leaves_the_disk_to_the_queue_and_the_cache_and_frees_its_own_space() {
     let dir = tempfile::tempdir().unwrap();
     // Here new telemetry stops at 128 MiB, its files at 85 MiB, and publishes at 42 MiB.

@@ -70,6 +70,7 @@ fn started(fleet: &Fleet, reader: &Token) -> OutriggerProcess {
 }
 
 #[test]
+#[ignore = "suite sdks"]
 fn a_fleet_sends_and_asks_over_mutual_tls_and_finds_what_the_process_says_about_itself() {
     let dir = tempfile::tempdir().unwrap();
     let fleet = Fleet::new(dir.path());

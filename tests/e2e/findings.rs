@@ -56,6 +56,7 @@ mod suite_incidents {
     use super::*;
 
     #[test]
+    #[ignore = "suite incidents"]
     fn the_injected_service_is_named_and_healthy_time_is_calm() {
         let dir = tempfile::tempdir().unwrap();
         let printed = replay_incidents(ProcessPlan::in_dir(dir.path()), &[]);
@@ -70,6 +71,7 @@ mod suite_outages {
     use testkit::outrigger_process::binary_path;
 
     #[test]
+    #[ignore = "suite outages"]
     fn overlapping_faults_of_a_real_application_are_named_and_notified() {
         super::run("outages.py", |command| {
             command.arg(binary_path()).arg(testkit::real_input_dir().join("incidents")).arg("--browser")
@@ -83,6 +85,7 @@ mod suite_spring {
     use tests::environment::{is_soak, repository, series_seed};
 
     #[test]
+    #[ignore = "suite spring"]
     fn each_fault_of_a_spring_and_go_application_is_notified_once_with_its_cause() {
         let mut command = Command::new("python3");
         command.arg("-B").arg(repository().join("tests/real-input/spring/run.py"));

@@ -79,6 +79,7 @@ mod suite_limits {
     use super::*;
 
     #[test]
+    #[ignore = "suite limits"]
     fn a_record_can_be_searched_100_ms_after_the_yes() {
         let dir = tempfile::tempdir().unwrap();
         let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
@@ -105,6 +106,7 @@ mod suite_limits {
     }
 
     #[test]
+    #[ignore = "suite limits"]
     fn a_stop_under_load_ends_in_time() {
         let took = stop_under_load(200);
         assert!(took < Duration::from_secs(15), "it took {took:?} to stop");

@@ -90,6 +90,7 @@ mod suite_sdks {
     use super::*;
 
     #[test]
+    #[ignore = "suite sdks"]
     fn a_job_waits_for_its_version_and_rolls_back_only_a_worse_one() {
         require_program("curl");
         require_program("python3");
@@ -131,6 +132,7 @@ mod suite_sdks {
     }
 
     #[test]
+    #[ignore = "suite sdks"]
     fn a_gate_survives_a_collector_that_is_briefly_away() {
         require_program("curl");
         let dir = tempfile::tempdir().unwrap();
@@ -167,6 +169,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn the_usual_faults_of_the_demo_are_reported_as_new_versions() {
         let fleet = Fleet::with_demo("--deploy-every 6");
         fleet.check("outrigger gate stock 1.31.0-b2 --for 6m", 1, "→ postgresql/stock SELECT stock: p");
@@ -198,6 +201,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn the_lasting_faults_of_the_demo_are_reported_as_new_versions() {
         let fleet = Fleet::with_demo("--incident slow-tenant --incident poison-message --deploy-every 12");
         fleet.check("outrigger gate checkout 2.9.1-b3 --for 12m", 1, "slow query took");
@@ -209,6 +213,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn none_of_54_healthy_versions_is_refused() {
         let fleet = Fleet::with_demo("--calm --deploy-every 6 --rate 5");
         let services =

@@ -238,6 +238,7 @@ mod suite_prometheus {
     use super::*;
 
     #[test]
+    #[ignore = "suite prometheus"]
     fn percentiles_of_an_sdk_are_within_2_percent_here_in_a_scraping_prometheus_and_after_its_remote_write() {
         let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
         let [edge, central] = [0, 1].map(|index| start(dirs[index].path(), ""));
@@ -301,6 +302,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn the_dashboard_of_services_names_the_percentiles_of_outrigger_services() {
         let dir = tempfile::tempdir().unwrap();
         let plan = ProcessPlan::in_dir(dir.path()).with_fast_timers();

@@ -8,6 +8,7 @@ mod suite_infrastructure {
     use super::*;
 
     #[test]
+    #[ignore = "suite infrastructure"]
     fn each_fault_of_a_cluster_is_one_incident_from_each_vocabulary_alone() {
         require_root();
         require_program("prometheus-node-exporter");

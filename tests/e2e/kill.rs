@@ -13,6 +13,7 @@ mod suite_proofs {
     use super::*;
 
     #[test]
+    #[ignore = "suite proofs"]
     fn nothing_acknowledged_is_lost_by_a_kill_under_load() {
         let dir = tempfile::tempdir().unwrap();
         let plan = ProcessPlan::in_dir(dir.path()).with_segments("1MiB").with_small_heads();
@@ -54,6 +55,7 @@ mod suite_proofs {
 
     /// After a crash requests are taken before the log is replayed. Until it is, a search that misses something says so.
     #[test]
+    #[ignore = "suite proofs"]
     fn searches_during_a_replay_say_so_and_requests_are_taken() {
         let dir = tempfile::tempdir().unwrap();
         let plan = ProcessPlan::in_dir(dir.path());

@@ -101,6 +101,7 @@ mod suite_kubernetes {
     use super::*;
 
     #[test]
+    #[ignore = "suite kubernetes"]
     fn the_chart_follows_its_values() {
         let [full, least] = VALUES.map(|values| render(&["--values", values]).unwrap());
         check_schemas([full.clone(), least.clone()].concat());
@@ -155,6 +156,7 @@ mod suite_kubernetes {
     }
 
     #[test]
+    #[ignore = "suite kubernetes"]
     fn with_a_broker_the_queue_bridge_has_replicas_that_only_reach_each_other_and_no_volume() {
         let with = |values: &str| render(&["--set", "image.repository=outrigger", "--set", values]).unwrap();
         let count = |objects: &[Value], kind: &str| objects.iter().filter(|object| object["kind"] == kind).count();
@@ -209,6 +211,7 @@ mod suite_kubernetes {
     }
 
     #[test]
+    #[ignore = "suite kubernetes"]
     fn collectors_that_scrape_have_an_account_and_divide_the_targets() {
         let full = render(&["--namespace", "watch", "--values", VALUES[0]]).unwrap();
         let plain = render(&["--namespace", "watch", "--set", "image.repository=o,scrape.enabled=true"]).unwrap();
@@ -236,6 +239,7 @@ mod suite_kubernetes {
     }
 
     #[test]
+    #[ignore = "suite kubernetes"]
     fn syslog_passes_its_service_and_the_network_policy_to_a_listener() {
         let objects = render(&["--values", VALUES[0]]).unwrap();
         let config =
@@ -258,6 +262,7 @@ mod suite_kubernetes {
     }
 
     #[test]
+    #[ignore = "suite kubernetes"]
     fn agents_follow_their_values_and_ask_an_old_kubelet_for_no_more_than_they_may() {
         for (version, reads_pods) in [("1.32.9", false), ("1.33.1-eks-1", true)] {
             let objects = render(&["--namespace", "watch", "--values", VALUES[0], "--kube-version", version]).unwrap();
@@ -277,6 +282,7 @@ mod suite_kubernetes {
     }
 
     #[test]
+    #[ignore = "suite kubernetes"]
     fn the_embedded_cache_has_a_volume_and_a_proxy_has_none() {
         for (values, has_volume) in [
             ("cache.replicas=1", true),
@@ -296,6 +302,7 @@ mod suite_kubernetes {
     }
 
     #[test]
+    #[ignore = "suite kubernetes"]
     fn the_log_agent_reads_the_applications_beside_outrigger() {
         let values = "image.repository=o,agents.enabled=true,agents.namespace=shop,agents.createNamespace=false";
         let objects = render(&["--namespace", "shop", "--set", values]).unwrap();
@@ -318,6 +325,7 @@ mod suite_kubernetes {
     }
 
     #[test]
+    #[ignore = "suite kubernetes"]
     fn the_chart_refuses_values_that_cannot_work() {
         for (value, complaint) in [
             ("image.repository=", "set image.repository"),
@@ -345,11 +353,13 @@ mod suite_kubernetes {
     }
 
     #[test]
+    #[ignore = "suite kubernetes"]
     fn manifests_keep_to_the_schemas_of_kubernetes() {
         check_schemas(manifests());
     }
 
     #[test]
+    #[ignore = "suite kubernetes"]
     fn each_container_is_the_program_with_a_configuration_that_it_takes() {
         let objects = manifests();
         let kustomization = yaml(&file("kubernetes/kustomization.yaml"));
@@ -397,6 +407,7 @@ mod suite_kubernetes {
     }
 
     #[test]
+    #[ignore = "suite kubernetes"]
     fn a_replaced_pod_serves_until_the_service_forgets_it_and_keeps_the_modes_of_its_files() {
         let objects = manifests();
         for name in SERVICES {
@@ -408,6 +419,7 @@ mod suite_kubernetes {
 
     /// `an_api_server_accepts_the_manifests_and_their_pods` applies the component.
     #[test]
+    #[ignore = "suite kubernetes"]
     fn a_collector_with_a_bucket_gets_it_from_the_secret_that_the_readme_creates() {
         let patches = yaml_documents(&file("kubernetes/bucket/collector.yaml"));
         let container = &one(&patches, &["StatefulSet"], "collector")["spec"]["template"]["spec"]["containers"][0];
@@ -425,6 +437,7 @@ mod suite_kubernetes {
 
     /// The server adds a missing protocol, and `kubectl apply` then reports a change each time.
     #[test]
+    #[ignore = "suite kubernetes"]
     fn each_port_of_a_network_policy_names_its_protocol() {
         let objects = manifests();
         let policies = objects.iter().filter(|object| object["kind"] == "NetworkPolicy");
@@ -434,6 +447,7 @@ mod suite_kubernetes {
     }
 
     #[test]
+    #[ignore = "suite kubernetes"]
     fn the_readme_creates_the_secret_that_it_uses_and_enlarges_the_volume_that_exists() {
         let readme = file("docs/operations/kubernetes.md");
         let (_, behind) = readme.split_once("secretKeyRef: ").unwrap();
@@ -452,6 +466,7 @@ mod suite_kubernetes {
     }
 
     #[test]
+    #[ignore = "suite kubernetes"]
     fn an_api_server_accepts_the_manifests_and_their_pods() {
         let server = real_input_dir().join("kubernetes-server");
         assert!(
@@ -465,6 +480,7 @@ mod suite_kubernetes {
     }
 
     #[test]
+    #[ignore = "suite kubernetes"]
     fn agents_and_proxies_send_to_a_port_that_is_open_to_them() {
         let objects = manifests();
         let ports = one(&objects, &["Service"], "collector")["spec"]["ports"].as_array().unwrap();

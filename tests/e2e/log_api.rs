@@ -108,6 +108,7 @@ mod suite_limits {
     use super::*;
 
     #[test]
+    #[ignore = "suite limits"]
     fn the_tail_does_not_hold_up_a_stop() {
         let took = tail_until_a_stop();
         assert!(took < Duration::from_secs(3), "{took:?}");

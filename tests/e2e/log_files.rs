@@ -49,6 +49,7 @@ const FAILED_QUERY: Event = lines("error", "cannot run select", "where id = 7");
 const REQUESTS: &[Event] = &[line("info", "GET /index.html"), line("warn", "GET /missing"), line("error", "GET /pay")];
 
 #[test]
+#[ignore = "suite log-files"]
 fn a_postgresql_error_is_one_record_with_its_detail_and_statement() {
     let events = [
         line("info", "ready to accept connections"),
@@ -60,6 +61,7 @@ fn a_postgresql_error_is_one_record_with_its_detail_and_statement() {
 }
 
 #[test]
+#[ignore = "suite log-files"]
 fn each_mariadb_error_and_slow_query_is_one_record() {
     let errors = [
         line("error", "Couldn't load plugins"),
@@ -71,12 +73,14 @@ fn each_mariadb_error_and_slow_query_is_one_record() {
 }
 
 #[test]
+#[ignore = "suite log-files"]
 fn the_marks_of_redis_are_levels() {
     // The warning is followed by a line of Redis' signal handler, which has another format and continues nothing.
     check("redis", &[("redis.log", &[ACCEPTED, LOW_STOCK])]);
 }
 
 #[test]
+#[ignore = "suite log-files"]
 fn tomcat_keeps_its_levels_and_stack_traces_in_korean() {
     let catalina = [
         line("warn", "경고 [main] org.apache.tomcat.util.digester.SetPropertiesRule"),
@@ -91,6 +95,7 @@ fn tomcat_keeps_its_levels_and_stack_traces_in_korean() {
 }
 
 #[test]
+#[ignore = "suite log-files"]
 fn java_messages_and_exceptions_of_several_lines_stay_whole() {
     let events = [ACCEPTED, FAILED_QUERY, lines("error", "cannot pay", "... 1 "), LOW_STOCK];
     let with_header = events.map(|event| Event { header_markers: &[" Pay main"], ..event });
@@ -108,30 +113,35 @@ fn java_messages_and_exceptions_of_several_lines_stay_whole() {
 }
 
 #[test]
+#[ignore = "suite log-files"]
 fn nginx_logs_keep_their_times_and_levels() {
     let errors = [line("error", "GET /missing"), line("info", "(SIGTERM) received")];
     check("nginx", &[("nginx-error.log", &errors), ("nginx-access.log", REQUESTS)]);
 }
 
 #[test]
+#[ignore = "suite log-files"]
 fn apache_logs_keep_their_times_and_levels() {
     let errors = [line("info", "File does not exist"), line("warn", "for the URL /pay")];
     check("apache", &[("apache-error.log", &errors), ("apache-access.log", REQUESTS)]);
 }
 
 #[test]
+#[ignore = "suite log-files"]
 fn python_messages_and_exceptions_of_several_lines_stay_whole() {
     let events = [ACCEPTED, FAILED_QUERY, lines("error", "cannot pay", "ask the bank"), LOW_STOCK];
     check("python", &[("python.log", &events)]);
 }
 
 #[test]
+#[ignore = "suite log-files"]
 fn a_gunicorn_error_keeps_its_traceback() {
     let events = [line("info", "Booting worker"), lines("error", "Error handling request", "KeyError")];
     check("gunicorn", &[("gunicorn.log", &events)]);
 }
 
 #[test]
+#[ignore = "suite log-files"]
 fn a_zap_error_keeps_its_stack_trace() {
     check("zap", &[("zap.log", &[ACCEPTED, lines("error", "cannot pay", "runtime/proc.go"), LOW_STOCK])]);
 }

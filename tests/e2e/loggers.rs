@@ -113,6 +113,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn the_errors_of_every_logger_are_found_in_memory_after_a_replay_and_in_parts() {
         let dir = tempfile::tempdir().unwrap();
         let plan = ProcessPlan::in_dir(dir.path());

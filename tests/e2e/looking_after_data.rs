@@ -201,6 +201,7 @@ mod suite_proofs {
     use super::*;
 
     #[test]
+    #[ignore = "suite proofs"]
     fn a_backup_of_a_process_under_load_has_all_that_was_acknowledged_before_it_began() {
         let dir = tempfile::tempdir().unwrap();
         let process = start(dir.path());
@@ -266,6 +267,7 @@ mod suite_proofs {
     }
 
     #[test]
+    #[ignore = "suite proofs"]
     fn damaged_indexes_are_made_anew_and_the_responses_are_as_before() {
         let dir = tempfile::tempdir().unwrap();
         let process = start(dir.path());

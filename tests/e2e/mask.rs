@@ -383,6 +383,7 @@ mod suite_sdks {
     use super::*;
 
     #[test]
+    #[ignore = "suite sdks"]
     fn by_default_no_credential_is_written_or_forwarded() {
         let mut found = leaks("", |_| {});
         // The requests of logs and spans also have their secret in a sentence, and all have a card number.
@@ -392,6 +393,7 @@ mod suite_sdks {
     }
 
     #[test]
+    #[ignore = "suite sdks"]
     fn no_secret_is_written_or_forwarded() {
         let found = leaks(RULES, |process| {
             let account = balanced(process);
@@ -428,6 +430,7 @@ mod suite_sdks {
     }
 
     #[test]
+    #[ignore = "suite sdks"]
     fn without_masking_the_same_search_finds_the_secrets() {
         let found = leaks("  mask: { credentials: false }\n", |_| {});
         let count = |location: &str| found.get(location).map_or(0, BTreeSet::len);

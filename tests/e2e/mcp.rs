@@ -37,6 +37,7 @@ mod suite_sdks {
     use super::*;
 
     #[test]
+    #[ignore = "suite sdks"]
     fn an_agent_follows_the_responses_to_each_cause_and_sees_only_its_tenant() {
         let clients = real_input_dir().join("mcp");
         assert!(

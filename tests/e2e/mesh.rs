@@ -197,6 +197,7 @@ mod suite_sdks {
     use super::*;
 
     #[test]
+    #[ignore = "suite sdks"]
     fn real_envoys_with_the_names_of_istio_are_a_layer_of_their_services() {
         let dir = tempfile::tempdir().unwrap();
         let mut process = start(dir.path());

@@ -72,6 +72,7 @@ mod suite_prometheus {
 
     /// `promtool` comes with Debian's Prometheus and reads what that reads.
     #[test]
+    #[ignore = "suite prometheus"]
     fn promtool_can_read_the_page() {
         let dir = tempfile::tempdir().unwrap();
         let process = start(dir.path());

@@ -153,6 +153,7 @@ mod suite_limits {
     use super::*;
 
     #[test]
+    #[ignore = "suite limits"]
     fn a_bridge_that_never_answers_is_named_and_does_not_hold_up_searches() {
         let dir = tempfile::tempdir().unwrap();
         let silent = TcpListener::bind("127.0.0.1:0").unwrap();

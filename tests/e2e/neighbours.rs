@@ -95,6 +95,7 @@ struct Stats {
 }
 
 #[test]
+#[ignore = "suite limits"]
 fn the_worst_that_one_caller_may_do_costs_that_caller() {
     let lengths = if is_soak() {
         Lengths { quiet: Duration::from_secs(60), attack: Duration::from_secs(30), record_count: 2_000_000 }

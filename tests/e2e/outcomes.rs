@@ -207,6 +207,7 @@ mod suite_limits {
     use super::*;
 
     #[test]
+    #[ignore = "suite limits"]
     fn a_request_that_the_memory_never_holds_is_refused_for_good() {
         let dir = tempfile::tempdir().unwrap();
         let more_yaml = "memory: { budget: 128MiB }\n".to_owned();
@@ -221,6 +222,7 @@ mod suite_limits {
     }
 
     #[test]
+    #[ignore = "suite limits"]
     fn a_long_syslog_message_stays_whole_while_others_hold_the_memory() {
         let dir = tempfile::tempdir().unwrap();
         let collector_yaml = format!("  {SYSLOG}\n");

@@ -148,6 +148,7 @@ fn read_with(reader: &str, files: &[PathBuf]) -> Value {
 }
 
 #[test]
+#[ignore = "suite sdks"]
 fn other_programs_read_several_parts_together_and_count_the_same() {
     assert!(
         real_input_dir().join("prepared").is_file(),
@@ -228,6 +229,7 @@ fn other_programs_read_several_parts_together_and_count_the_same() {
 }
 
 #[test]
+#[ignore = "suite sdks"]
 fn duckdb_reads_series_with_the_queries_of_the_format_page() {
     let page = fs::read_to_string(repository().join("docs/formats/series-part.md")).unwrap();
     let queries = page.split("```sql").skip(1).map(|rest| rest.split("```").next().unwrap());

@@ -175,6 +175,7 @@ mod suite_limits {
     const BUDGET_KIB: u64 = 256 * 1024;
 
     #[test]
+    #[ignore = "suite limits"]
     fn a_small_gzip_body_of_two_million_empty_records_is_too_large() {
         let body = gzip(&empty_records(2_000_000));
         assert!(body.len() < 8 * 1024, "{} bytes", body.len());
@@ -182,6 +183,7 @@ mod suite_limits {
     }
 
     #[test]
+    #[ignore = "suite limits"]
     fn a_gzip_bomb_is_too_large() {
         let body = gzip(&vec![0; 256 << 20]);
         check_hurtful(413, &[("content-encoding", "gzip")], &body, 2 * BODY_KIB_MAX + GROWTH_KIB_MAX);
@@ -193,6 +195,7 @@ mod suite_limits {
     }
 
     #[test]
+    #[ignore = "suite limits"]
     fn a_small_request_that_grows_while_it_is_decoded_stays_within_the_budget() {
         let members = vec![r#"\"\":1"#; 500].join(",");
         let annotation = format!(r#"{{"value":"{{\"e\":{{\"{}\":{{{members}}}}}}}"}}"#, "k".repeat(126));
@@ -234,6 +237,7 @@ mod suite_limits {
     }
 
     #[test]
+    #[ignore = "suite limits"]
     fn unfinished_syslog_messages_stop_no_other_sender_and_are_stored_in_the_end() {
         let dir = tempfile::tempdir().unwrap();
         let process = start_with_budget(dir.path(), "  syslog: [{ protocol: tcp, listen: '127.0.0.1:0' }]\n");
@@ -249,6 +253,7 @@ mod suite_limits {
     }
 
     #[test]
+    #[ignore = "suite limits"]
     fn unfinished_bodies_on_one_port_leave_memory_for_the_others() {
         let dir = tempfile::tempdir().unwrap();
         let process = start_with_budget(dir.path(), "");
@@ -261,6 +266,7 @@ mod suite_limits {
     }
 
     #[test]
+    #[ignore = "suite limits"]
     fn a_long_cache_request_that_stalls_is_ended() {
         let dir = tempfile::tempdir().unwrap();
         let process = start_with_budget(dir.path(), "");
@@ -274,6 +280,7 @@ mod suite_limits {
     }
 
     #[test]
+    #[ignore = "suite limits"]
     fn lying_lengths_are_invalid() {
         check_hurtful(400, &[], &[0x0a, 0xff, 0xff, 0xff, 0xff, 0x07, 0x12], GROWTH_KIB_MAX);
         check_hurtful(400, &[("content-encoding", "gzip")], b"this is not gzip", GROWTH_KIB_MAX);
@@ -281,6 +288,7 @@ mod suite_limits {
 
     /// All of them counted would take several times of what queries may have.
     #[test]
+    #[ignore = "suite limits"]
     fn a_query_about_very_many_values_takes_no_more_than_the_memory_of_queries() {
         const VALUES: usize = 200_000;
         const QUERY_KIB_MAX: u64 = 8 * 1024;
@@ -324,6 +332,7 @@ mod suite_limits {
     }
 
     #[test]
+    #[ignore = "suite limits"]
     fn a_deeply_nested_or_long_record_is_rejected_and_an_over_long_id_costs_only_itself() {
         let dir = tempfile::tempdir().unwrap();
         let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();

@@ -60,6 +60,7 @@ mod suite_browser {
     use super::*;
 
     #[test]
+    #[ignore = "suite browser"]
     fn an_operator_finds_the_causes_of_three_incidents_by_clicks() {
         let dirs = [(); 3].map(|()| tempfile::tempdir().unwrap());
         let servers = dirs
@@ -76,16 +77,19 @@ mod suite_browser {
     }
 
     #[test]
+    #[ignore = "suite browser"]
     fn an_operator_finds_the_way_on_every_page() {
         check("pages");
     }
 
     #[test]
+    #[ignore = "suite browser"]
     fn an_operator_keeps_views_and_is_helped_over_errors() {
         check("operator");
     }
 
     #[test]
+    #[ignore = "suite browser"]
     fn a_team_works_on_five_incidents_and_on_its_exceptions() {
         let dir = tempfile::tempdir().unwrap();
         let plan = ProcessPlan::in_dir(dir.path()).with_fast_timers();
@@ -95,21 +99,25 @@ mod suite_browser {
     }
 
     #[test]
+    #[ignore = "suite browser"]
     fn staging_never_colours_production() {
         check("environments");
     }
 
     #[test]
+    #[ignore = "suite browser"]
     fn a_histogram_is_a_heatmap_whose_cells_lead_to_traces() {
         check("heatmap");
     }
 
     #[test]
+    #[ignore = "suite browser"]
     fn charts_are_pinned_to_a_dashboard_and_become_alerts() {
         check("dashboards");
     }
 
     #[test]
+    #[ignore = "suite browser"]
     fn an_incident_is_saved_on_its_page_and_opens_at_the_same_page() {
         let dir = tempfile::tempdir().unwrap();
         let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
@@ -119,11 +127,13 @@ mod suite_browser {
     }
 
     #[test]
+    #[ignore = "suite browser"]
     fn a_selection_leads_to_what_its_records_have_in_common() {
         check("compare");
     }
 
     #[test]
+    #[ignore = "suite browser"]
     fn an_operator_opens_and_silences_an_alert_and_makes_one_from_a_search() {
         let dir = tempfile::tempdir().unwrap();
         let rules = Path::new(env!("CARGO_MANIFEST_DIR")).join("../collector/web/ui/web/tests/alerts.yml");
@@ -138,6 +148,7 @@ mod suite_browser {
     }
 
     #[test]
+    #[ignore = "suite browser"]
     fn an_operator_tries_and_activates_an_offered_ingestion_rule() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("rules.yaml");
@@ -150,11 +161,13 @@ mod suite_browser {
     }
 
     #[test]
+    #[ignore = "suite browser"]
     fn nothing_that_is_stored_does_anything_on_a_page() {
         check("hostile");
     }
 
     #[test]
+    #[ignore = "suite browser"]
     fn a_token_is_typed_once_and_its_session_ends_with_it() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("tokens.yaml");

@@ -73,6 +73,7 @@ fn check_after(plan: &ProcessPlan, cut: Cut, all_sent: &[SentRequest], dir: &Pat
 }
 
 #[test]
+#[ignore = "suite power-cut"]
 fn nothing_acknowledged_is_lost_by_a_power_cut() {
     require_program("mkfs.xfs");
     require_program("mkfs.ext4");
@@ -87,6 +88,7 @@ fn nothing_acknowledged_is_lost_by_a_power_cut() {
 
 /// The proof of the proof above: with a sync that only says it synced, acknowledged records must be missing.
 #[test]
+#[ignore = "suite power-cut"]
 fn a_sync_that_does_nothing_is_seen_by_the_power_cut() {
     require_program("mkfs.xfs");
     require_program("strace");

@@ -101,6 +101,7 @@ fn forward_status(edge: &OutriggerProcess) -> String {
 }
 
 #[test]
+#[ignore = "suite proxy"]
 fn https_is_forwarded_through_a_tunnel() {
     let proxy = Proxy::start();
     let authority = Authority::new(proxy.dir.path());
@@ -114,6 +115,7 @@ fn https_is_forwarded_through_a_tunnel() {
 }
 
 #[test]
+#[ignore = "suite proxy"]
 fn plain_http_is_proxied_except_for_no_proxy_and_loopback_and_waits_out_an_outage() {
     let proxy = Proxy::start();
     let address = reserve_address().unwrap();
@@ -132,6 +134,7 @@ fn plain_http_is_proxied_except_for_no_proxy_and_loopback_and_waits_out_an_outag
 }
 
 #[test]
+#[ignore = "suite proxy"]
 fn a_wrong_or_invalid_proxy_password_is_reported_and_never_shown() {
     let proxy = Proxy::start();
     let forward = json!([{ "name": "central", "endpoint": "https://central.test:1" }]);
@@ -149,6 +152,7 @@ fn a_wrong_or_invalid_proxy_password_is_reported_and_never_shown() {
 }
 
 #[test]
+#[ignore = "suite proxy"]
 fn only_allowed_webhook_addresses_reach_the_proxy() {
     let proxy = Proxy::start();
     let edge = proxy.edge(&[proxy.variable("ALL_PROXY", PASSWORD)], &json!([]));

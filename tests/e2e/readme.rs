@@ -14,6 +14,7 @@ mod suite_docs {
     use super::*;
 
     #[test]
+    #[ignore = "suite docs"]
     fn the_quick_start_works_in_both_languages() {
         for page in ["README.md", "README.ko.md"] {
             let dir = tempfile::tempdir().unwrap();
@@ -23,6 +24,7 @@ mod suite_docs {
 
     /// The pages share one process with the demo's data. Each starts in an empty directory.
     #[test]
+    #[ignore = "suite docs"]
     fn every_command_of_the_documentation_works_as_printed() {
         let dir = tempfile::tempdir().unwrap();
         let collector = Collector::start(dir.path(), "");

@@ -76,11 +76,13 @@ fn check(python: Encoding, node: Encoding) {
 }
 
 #[test]
+#[ignore = "suite sdks"]
 fn a_request_is_followed_by_its_trace_id_over_grpc_and_json() {
     check(Encoding::Grpc, Encoding::HttpJson);
 }
 
 #[test]
+#[ignore = "suite sdks"]
 fn a_request_is_followed_by_its_trace_id_over_protobuf() {
     check(Encoding::HttpProtobuf, Encoding::HttpProtobuf);
 }

@@ -139,6 +139,7 @@ mod suite_faults {
     use super::*;
 
     #[test]
+    #[ignore = "suite faults"]
     fn the_data_of_every_release_opens_and_answers() {
         require_program("redis-cli");
         let versions = released_versions();
@@ -165,6 +166,7 @@ mod suite_faults {
     }
 
     #[test]
+    #[ignore = "suite faults"]
     fn an_upgrade_without_the_configured_retention_keeps_old_data() {
         require_program("redis-cli");
         let version = "0.1.0-f7b8d6de";

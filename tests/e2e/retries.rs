@@ -134,6 +134,7 @@ mod suite_proofs {
     use super::*;
 
     #[test]
+    #[ignore = "suite proofs"]
     fn what_is_sent_again_after_many_kills_is_stored_once() {
         check_kills(rounds(6, 100));
     }

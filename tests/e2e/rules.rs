@@ -468,6 +468,7 @@ mod suite_prometheus {
     use super::*;
 
     #[test]
+    #[ignore = "suite prometheus"]
     fn an_alert_reaches_alertmanager_and_a_webhook_and_so_does_its_end() {
         let dir = tempfile::tempdir().unwrap();
         let (_process, manager) = alertmanager(dir.path());
@@ -525,6 +526,7 @@ mod suite_limits {
     use super::*;
 
     #[test]
+    #[ignore = "suite limits"]
     fn a_silent_alertmanager_and_a_slow_rule_do_not_hold_up_a_stop() {
         let dir = tempfile::tempdir().unwrap();
         // The kernel accepts connections, but no response is ever sent.

@@ -131,6 +131,7 @@ mod suite_limits {
     use super::*;
 
     #[test]
+    #[ignore = "suite limits"]
     fn two_thousand_targets_that_hang_delay_no_other() {
         let dir = tempfile::tempdir().unwrap();
         // It accepts nothing: the first connections wait in its backlog, and the others are never established.

@@ -192,6 +192,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn demo_delivers_through_the_one_address_of_a_proxy() {
         let dir = tempfile::tempdir().unwrap();
         let process = start(dir.path(), "");

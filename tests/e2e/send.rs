@@ -339,6 +339,7 @@ mod suite_limits {
     use super::*;
 
     #[test]
+    #[ignore = "suite limits"]
     fn a_large_file_is_sent_in_under_64_mib() {
         let dir = tempfile::tempdir().unwrap();
         let process = start(dir.path(), "");

@@ -109,6 +109,7 @@ fn check_relay(name: &'static str, ways: usize, command: impl FnOnce(&Path, Path
 }
 
 #[test]
+#[ignore = "suite shippers"]
 fn rsyslog_delivers() {
     check_relay("rsyslog", 5, |dir, config| {
         let mut command = Command::new(unpacked("usr/sbin/rsyslogd"));
@@ -119,6 +120,7 @@ fn rsyslog_delivers() {
 }
 
 #[test]
+#[ignore = "suite shippers"]
 fn syslog_ng_delivers() {
     check_relay("syslog-ng", 5, |dir, config| {
         let mut command = Command::new(unpacked("usr/sbin/syslog-ng"));
@@ -148,6 +150,7 @@ fn syslog_ng_delivers() {
 }
 
 #[test]
+#[ignore = "suite shippers"]
 fn nginx_and_haproxy_log_their_requests() {
     let dir = tempfile::tempdir().unwrap();
     let begun = now();
@@ -179,6 +182,7 @@ fn nginx_and_haproxy_log_their_requests() {
 }
 
 #[test]
+#[ignore = "suite shippers"]
 fn client_libraries_deliver() {
     let dir = tempfile::tempdir().unwrap();
     let mut process = start(dir.path(), UDP_AND_TCP);
@@ -253,6 +257,7 @@ fn server_series(server: &Prometheus) -> BTreeMap<BTreeMap<String, String>, Stri
 }
 
 #[test]
+#[ignore = "suite shippers"]
 fn the_stored_series_equal_those_of_prometheus() {
     let dir = tempfile::tempdir().unwrap();
     let authority = Authority::new(dir.path());

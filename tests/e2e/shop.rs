@@ -83,6 +83,7 @@ pub(crate) fn finished_order(process: &OutriggerProcess) -> Option<String> {
 }
 
 #[test]
+#[ignore = "suite sdks"]
 fn an_order_is_followed_to_its_mail_and_a_fault_is_named_where_it_is() {
     let dir = tempfile::tempdir().unwrap();
     let rules = repository().join("examples/shop/alerts.yml");

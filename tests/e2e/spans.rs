@@ -214,6 +214,7 @@ mod suite_proofs {
     use super::*;
 
     #[test]
+    #[ignore = "suite proofs"]
     fn a_trace_of_50_100_spans_keeps_its_root_and_warns() {
         let dir = tempfile::tempdir().unwrap();
         // Without optimisation, a busy machine can take longer than the usual timeout.
@@ -242,6 +243,7 @@ mod suite_proofs {
     }
 
     #[test]
+    #[ignore = "suite proofs"]
     fn no_acknowledged_span_is_lost_by_a_kill_under_load() {
         let dir = tempfile::tempdir().unwrap();
         let plan = plan(dir.path());
@@ -267,6 +269,7 @@ mod suite_proofs {
     }
 
     #[test]
+    #[ignore = "suite proofs"]
     fn spans_are_in_a_backup_and_damage_to_them_is_named() {
         let dir = tempfile::tempdir().unwrap();
         let plan = plan(dir.path());

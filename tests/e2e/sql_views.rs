@@ -187,6 +187,7 @@ impl Tenant<'_> {
 }
 
 #[test]
+#[ignore = "suite sdks"]
 fn duckdb_shows_the_same_fields_as_a_search_after_merges_and_deletes() {
     let dir = tempfile::tempdir().unwrap();
     let tokens = ["red", "blue"].map(|name| (name, new_token(name, "ingest,query,admin", &[name])));

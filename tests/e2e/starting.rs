@@ -244,6 +244,7 @@ mod suite_properties {
 
     /// This suite runs the binary of `cargo run --release`, which has no Kafka client.
     #[test]
+    #[ignore = "suite properties"]
     fn a_build_without_the_kafka_client_says_how_to_get_it() {
         let dir = tempfile::tempdir().unwrap();
         let more_yaml = "queue: { backend: { url: \"kafka://127.0.0.1:1\" } }\n".to_string();

@@ -95,6 +95,7 @@ fn trace_of_a_run(dir: &Path) -> String {
 }
 
 #[test]
+#[ignore = "suite faults"]
 fn nothing_acknowledged_is_lost_by_a_failing_system_call() {
     require_program("strace");
     let dir = tempfile::tempdir().unwrap();
@@ -112,6 +113,7 @@ fn nothing_acknowledged_is_lost_by_a_failing_system_call() {
 /// After a lasting failure of the disk nothing is acknowledged any more, the process stays, searches are answered, and
 /// readiness says no.
 #[test]
+#[ignore = "suite faults"]
 fn a_disk_that_fails_for_good_makes_the_collector_read_only() {
     require_program("strace");
     let dir = tempfile::tempdir().unwrap();
@@ -142,6 +144,7 @@ fn a_disk_that_fails_for_good_makes_the_collector_read_only() {
 /// A process with secrets forbids core dumps, and then only root may read /proc/self/auxv. Before Linux 6.4, which can
 /// give its content by `prctl`, a library read the page size from that file and panicked.
 #[test]
+#[ignore = "suite faults"]
 fn the_metrics_of_the_process_need_no_new_kernel_and_no_file_of_root() {
     require_program("strace");
     let dir = tempfile::tempdir().unwrap();

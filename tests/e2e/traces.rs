@@ -118,16 +118,19 @@ mod suite_sdks {
     use super::*;
 
     #[test]
+    #[ignore = "suite sdks"]
     fn a_request_is_one_trace_from_the_gateway_to_the_database_over_grpc_and_json() {
         check_whole(Encoding::Grpc, Encoding::HttpJson);
     }
 
     #[test]
+    #[ignore = "suite sdks"]
     fn a_request_is_one_trace_from_the_gateway_to_the_database_over_protobuf() {
         check_whole(Encoding::HttpProtobuf, Encoding::HttpProtobuf);
     }
 
     #[test]
+    #[ignore = "suite sdks"]
     fn a_slow_database_and_an_error_two_services_down_are_found_by_name() {
         let dir = tempfile::tempdir().unwrap();
         let mut process = start(dir.path());

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::failure::Failure;
 use crate::inputs::Sources;
-use crate::profile::{Profile, dev_features, kafka_mark};
+use crate::profile::{Profile, kafka_mark};
 use crate::ready::{self, Installer, Need};
 use crate::suites::{Form, Programs, Step, Suite};
 use crate::{files, stage};
@@ -31,21 +31,6 @@ pub(crate) fn choose_features(suites: &[&Suite], installer: &mut Installer) -> R
         }
     }
     Ok(())
-}
-
-/// Cargo's arguments that name test programs.
-pub(crate) fn program_arguments(programs: Programs, crates: &BTreeSet<String>) -> Vec<String> {
-    let words: &[&str] = match programs {
-        Programs::EndToEnd => &["--workspace", "--features", dev_features(), "--test", "e2e"],
-        Programs::All => &["--workspace", "--features", dev_features(), "--tests"],
-        // With `outrigger`, outside crates keep the features of the binary and are not compiled again.
-        Programs::Optimised => &["--release", "--tests", "--package=outrigger"],
-    };
-    let mut arguments: Vec<String> = words.iter().map(ToString::to_string).collect();
-    if programs == Programs::Optimised {
-        arguments.extend(crates.iter().map(|name| format!("--package={name}")));
-    }
-    arguments
 }
 
 /// What a run has to build.
@@ -87,14 +72,14 @@ impl Builds {
         // All test programs include that of the end-to-end tests.
         let widest = [Programs::All, Programs::EndToEnd].into_iter().find(|programs| self.programs.contains(programs));
         if let Some(programs) = widest {
-            let mut dev = program_arguments(programs, &BTreeSet::new());
+            let mut dev = programs.cargo_arguments(&BTreeSet::new());
             if self.has_dev_binary {
                 dev.push("--bin=outrigger".to_string());
             }
             commands.push(dev);
         }
         if !self.optimised_crates.is_empty() {
-            let mut release = program_arguments(Programs::Optimised, &self.all_optimised_crates());
+            let mut release = Programs::Optimised.cargo_arguments(&self.all_optimised_crates());
             release.push("--bin=outrigger".to_string());
             commands.push(release);
         } else if self.has_release_binary {

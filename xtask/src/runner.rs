@@ -13,7 +13,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::builds::{self, Builds};
+use crate::builds::Builds;
 use crate::failure::Failure;
 use crate::suites::{Form, Load, Parallelism, Programs, Selection, Step, Suite};
 use crate::{files, ready, stage};
@@ -51,7 +51,7 @@ impl Runner {
         for &programs in &builds.programs {
             let mut list = files::program(nextest);
             list.args(["nextest", "list", "--locked", "--list-type=binaries-only", "--message-format=json"]);
-            list.args(builds::program_arguments(programs, &builds.all_optimised_crates()));
+            list.args(programs.cargo_arguments(&builds.all_optimised_crates()));
             files::write(&program_list(programs), &files::output(&mut list)?)?;
         }
         Ok(runner)
@@ -106,8 +106,8 @@ impl Runner {
 
     fn run_libtest(&self, suite: &Suite, selection: &Selection, form: Form, tally: &mut Tally) -> Result<(), Failure> {
         let mut command = stage::cargo(&["test", "--locked", "--no-fail-fast"]);
-        command.args(builds::program_arguments(selection.programs, &self.optimised_crates(suite)));
-        command.arg("--").args(selection.filter(suite, &self.filter));
+        command.args(selection.programs.cargo_arguments(&self.optimised_crates(suite)));
+        command.args(["--", "--include-ignored"]).args(selection.filter(suite, &self.filter));
         set_environment(&mut command, selection, form, "RUST_TEST_THREADS");
         stage::run_reading(&mut command, &mut |line| {
             println!("{line}");
@@ -142,7 +142,7 @@ impl Runner {
                 command.arg(format!("--filterset=package(={name})"));
             }
         }
-        command.arg("--").args(selection.filter(suite, &self.filter));
+        command.args(["--", "--include-ignored"]).args(selection.filter(suite, &self.filter));
         set_environment(&mut command, selection, form, "NEXTEST_TEST_THREADS");
         // Otherwise nextest starts itself once more for each test, which takes longer than most tests do.
         command.env("NEXTEST_DOUBLE_SPAWN", "0");

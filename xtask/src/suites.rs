@@ -1,16 +1,19 @@
 //! The test suites: what each runs, what it needs, and how long it may take.
 //!
-//! A test is in the suite NAME when its path has a module `suite_NAME`, and in `default` when it has none. The files that a
+//! A test is in the suite NAME when its path has a module `suite_NAME`, and in `default` when it has none. A test of
+//! a named suite also has `#[ignore = "suite NAME"]`, so that plain `cargo test` leaves it out. The files that a
 //! suite depends on are not listed here: [`crate::inputs`] derives them from the crate graph and from the tests' sources.
 //!
 //! Start at [`SUITES`].
 
+mod marks;
 mod needs;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::failure::Failure;
-use crate::profile::{self, Profile};
+use crate::profile::{self, Profile, dev_features};
 use crate::ready::{LABELLED_INCIDENTS, Need, PROMQL_SCRIPTS};
 use crate::{book, page, release, stage, tidy};
 use needs::*;
@@ -185,6 +188,7 @@ pub(crate) const SUITES: &[Suite] = &[
         steps: &[
             Step::Check("format", format),
             Step::Check("tidy", tidy::run),
+            Step::Check("marks of suites", marks::check),
             Step::Tests(Selection {
                 programs: Programs::All,
                 binary: Some(Profile::Dev),
@@ -613,6 +617,21 @@ impl Suite {
 }
 
 impl Programs {
+    /// Cargo's arguments that name these test programs.
+    pub(crate) fn cargo_arguments(self, crates: &BTreeSet<String>) -> Vec<String> {
+        let words: &[&str] = match self {
+            Programs::EndToEnd => &["--workspace", "--features", dev_features(), "--test", "e2e"],
+            Programs::All => &["--workspace", "--features", dev_features(), "--tests"],
+            // With `outrigger`, outside crates keep the features of the binary and are not compiled again.
+            Programs::Optimised => &["--release", "--tests", "--package=outrigger"],
+        };
+        let mut arguments: Vec<String> = words.iter().map(ToString::to_string).collect();
+        if self == Programs::Optimised {
+            arguments.extend(crates.iter().map(|name| format!("--package={name}")));
+        }
+        arguments
+    }
+
     /// A word for the names of files.
     pub(crate) fn name(self) -> &'static str {
         match self {

@@ -245,6 +245,7 @@ mod suite_proofs {
     use super::*;
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "suite proofs"]
     async fn a_stop_in_the_middle_of_a_replay_ends_at_once_and_costs_nothing_however_often() {
         let dir = tempfile::tempdir().unwrap();
         let collector = started(dir.path()).await;
@@ -291,6 +292,7 @@ mod suite_limits {
     use super::*;
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "suite limits"]
     async fn a_stop_in_the_middle_of_requests_ends_in_time() {
         let took = stop_in_the_middle_of_requests(Duration::from_secs(2)).await;
         assert!(took < Duration::from_secs(4), "{took:?}");

@@ -235,6 +235,7 @@ mod suite_proofs {
     use super::*;
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "suite proofs"]
     async fn a_sender_that_catches_up_in_any_order_beside_live_spans_fills_its_gap() {
         let mut past = Past::new();
         past.run(600, Some(0));
@@ -265,6 +266,7 @@ mod suite_proofs {
     }
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "suite proofs"]
     async fn an_hour_that_is_sent_at_once_stands_where_it_belongs() {
         let mut past = Past::new();
         past.now = HOUR;

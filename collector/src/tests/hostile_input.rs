@@ -126,6 +126,7 @@ mod suite_proofs {
     use super::*;
 
     #[test]
+    #[ignore = "suite proofs"]
     fn two_million_empty_records_in_four_kilobytes_are_too_large() {
         let body = around(&[0x12, 0x00].repeat(2_000_000));
         let packed = {
@@ -146,6 +147,7 @@ mod suite_proofs {
     }
 
     #[test]
+    #[ignore = "suite proofs"]
     fn many_attacks_at_once_leave_room_for_others() {
         let packed = gzip(&around(&[0x12, 0x00].repeat(2_000_000)));
         let attack = Attack::begin();
@@ -168,6 +170,7 @@ mod suite_proofs {
     }
 
     #[test]
+    #[ignore = "suite proofs"]
     fn nesting_without_end_rejects_the_record_or_refuses_the_text() {
         let value = (0..20_000).fold(vec![0x18, 1], |inner: Vec<u8>, _| nest(0x2a, &nest(0x0a, &inner)));
         let deep = around(&[nest(0x12, &nest(0x2a, &value)), nest(0x12, &[])].concat());
@@ -186,6 +189,7 @@ mod suite_proofs {
     }
 
     #[test]
+    #[ignore = "suite proofs"]
     fn requests_that_grow_when_they_are_decoded_are_too_large() {
         let name = nest(0x0a, &[nest(0x0a, b"k"), nest(0x12, &nest(0x0a, &[b'v'; 100_000]))].concat());
         let scopes = nest(0x12, &[0x12, 0x00]).repeat(10_000);
@@ -205,6 +209,7 @@ mod suite_proofs {
     }
 
     #[test]
+    #[ignore = "suite proofs"]
     fn a_bomb_of_any_coding_takes_a_small_multiple_of_the_limit() {
         // A quarter of what is left to requests is the limit: 6 MiB.
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
@@ -220,6 +225,7 @@ mod suite_proofs {
     }
 
     #[test]
+    #[ignore = "suite proofs"]
     fn the_most_records_that_are_taken_are_paid_for() {
         let attack = Attack::begin();
         let packed = gzip(&around(&[0x12, 0x00].repeat(262_144)));

@@ -312,6 +312,7 @@ mod suite_proofs {
     use super::*;
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "suite proofs"]
     async fn exports_hold_little_however_much_matches_and_are_bounded() {
         let api = QuerySettings { query_memory_bytes: 16 * MIB, ..api_settings() };
         let collector = Harness::open(Setup { api, ..Setup::default() });
@@ -349,6 +350,7 @@ mod suite_proofs {
     }
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "suite proofs"]
     async fn an_export_has_the_records_of_the_search_in_its_order_and_form() {
         let collector = stored(6_000).await;
         let want = all_pages(&collector, "/api/v1/logs/search?q=export").await;
@@ -371,6 +373,7 @@ mod suite_proofs {
     }
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "suite proofs"]
     async fn a_reader_that_is_too_slow_is_told_how_many_it_missed() {
         let collector = Harness::start();
         let mut stream = Stream::open(&collector, "/api/v1/logs/tail?q=tick").await.begun().await;
@@ -393,6 +396,7 @@ mod suite_proofs {
     }
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "suite proofs"]
     async fn an_export_ends_when_its_token_goes_and_goes_on_with_another() {
         let collector = stored(6_000).await;
         let want = all_pages(&collector, "/api/v1/logs/search?q=export").await;

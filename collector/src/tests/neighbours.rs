@@ -132,6 +132,7 @@ mod suite_proofs {
     use super::*;
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "suite proofs"]
     async fn series_of_one_tenant_leave_memory_for_requests_and_for_series_of_others() {
         let collector = Harness::with_memory(32 * MIB);
         for round in 0..30 {

@@ -374,6 +374,7 @@ mod suite_proofs {
     use super::*;
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "suite proofs"]
     async fn too_large_after_decompression_is_final() {
         let collector = Harness::with_memory(16 * MIB);
         let long = encoded_request((0..6).map(|_| record(&"x".repeat(900_000))).collect());

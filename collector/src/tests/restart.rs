@@ -257,6 +257,7 @@ mod suite_proofs {
     use super::*;
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "suite proofs"]
     async fn what_filled_the_memory_is_found_again() {
         let collector = Harness::with_memory(16 * basics::MIB);
         let taken = AtomicU64::new(0);

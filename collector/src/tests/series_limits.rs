@@ -188,6 +188,7 @@ mod suite_proofs {
     use std::time::Duration;
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "suite proofs"]
     async fn totals_of_deltas_keep_to_a_smaller_budget_and_lose_no_increase() {
         let collector = Harness::start();
         let first_ms = now_ms() - 100_000;
@@ -212,6 +213,7 @@ mod suite_proofs {
     }
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "suite proofs"]
     async fn a_restart_with_less_memory_keeps_every_acknowledged_point() {
         for form in Form::ALL {
             let collector = Harness::start();
@@ -230,6 +232,7 @@ mod suite_proofs {
     }
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "suite proofs"]
     async fn points_beyond_the_memory_for_series_are_counted_and_their_sender_is_reported() {
         for form in Form::ALL {
             let collector = Harness::with_memory(SMALL_BYTES);

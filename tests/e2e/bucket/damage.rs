@@ -32,6 +32,7 @@ mod suite_bucket {
     use super::*;
 
     #[test]
+    #[ignore = "suite bucket"]
     fn a_rotten_bit_in_a_part_or_a_log_object_is_named_and_costs_only_their_records() {
         let fleet = Fleet::new();
         let plan = sealing_plan(&fleet, "a", "local_size: 1B");
@@ -78,6 +79,7 @@ mod suite_bucket {
     }
 
     #[test]
+    #[ignore = "suite bucket"]
     fn evicted_parts_are_merged_and_deleted() {
         let fleet = Fleet::new();
         let owner = start(&sealing_plan(&fleet, "a", "local_size: 1B, delete_after: 1s"));

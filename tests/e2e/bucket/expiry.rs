@@ -17,6 +17,7 @@ mod suite_bucket {
     use super::*;
 
     #[test]
+    #[ignore = "suite bucket"]
     fn each_collector_expires_its_own_evicted_parts_once_and_for_all() {
         let fleet = Fleet::new();
         let plan = |name| sealing_plan(&fleet, name, "local_size: 1B, delete_after: 1s");
@@ -49,6 +50,7 @@ mod suite_bucket {
     }
 
     #[test]
+    #[ignore = "suite bucket"]
     fn a_delete_covers_evicted_parts_and_survives_the_loss_of_the_disk() {
         let fleet = Fleet::new();
         let mut plan = fleet.plan("a", "local_size: 1B");

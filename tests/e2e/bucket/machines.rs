@@ -243,6 +243,7 @@ mod suite_network {
     use super::*;
 
     #[test]
+    #[ignore = "suite network"]
     fn every_yes_is_found_once_on_a_machine_whose_link_process_and_disk_fail() {
         let drawn = if is_soak() { start_time().0.unsigned_abs() } else { 1 };
         let seed = number_in("OUTRIGGER_SOAK_SEED").unwrap_or(drawn);

@@ -11,6 +11,7 @@ mod suite_bucket {
     use super::*;
 
     #[test]
+    #[ignore = "suite bucket"]
     fn a_collector_fills_its_dashboard() {
         let fleet = Fleet::new();
         let process = fleet.start("a", "");
@@ -24,6 +25,7 @@ mod suite_bucket {
     }
 
     #[test]
+    #[ignore = "suite bucket"]
     fn the_shared_documents_of_version_1_are_read() {
         let fleet = Fleet::new();
         for document in ["views", "saved-rules"] {

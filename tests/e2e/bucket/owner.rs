@@ -157,6 +157,7 @@ mod suite_bucket {
     use super::*;
 
     #[test]
+    #[ignore = "suite bucket"]
     fn a_collector_is_restored_from_its_parts_with_its_views() {
         let fleet = Fleet::new();
         let plan = hasty_plan(&fleet, "a");
@@ -174,6 +175,7 @@ mod suite_bucket {
     }
 
     #[test]
+    #[ignore = "suite bucket"]
     fn every_yes_is_found_once_after_kills_a_cut_link_and_a_lost_disk() {
         let fleet = Fleet::new();
         let plan = fleet.plan("a", WAIT_AND_CLEAN_UP).with_small_heads();
@@ -197,6 +199,7 @@ mod suite_bucket {
     }
 
     #[test]
+    #[ignore = "suite bucket"]
     fn an_idle_collector_does_not_read_the_bucket() {
         let fleet = Fleet::new();
         let owner = fleet.start("a", WAIT);
@@ -221,6 +224,7 @@ mod suite_bucket {
     }
 
     #[test]
+    #[ignore = "suite bucket"]
     fn lost_replies_and_the_clean_up_of_old_objects_lose_and_double_nothing() {
         let fleet = Fleet::new();
         let plan = hasty_plan(&fleet, "a");
@@ -252,6 +256,7 @@ mod suite_bucket {
     }
 
     #[test]
+    #[ignore = "suite bucket"]
     fn a_request_that_is_repeated_gets_its_yes_only_from_the_bucket_and_is_stored_once() {
         let fleet = Fleet::new();
         let owner = fleet.start("a", WAIT);
@@ -274,6 +279,7 @@ mod suite_bucket {
     }
 
     #[test]
+    #[ignore = "suite bucket"]
     fn data_from_before_the_bucket_is_uploaded() {
         let fleet = Fleet::new();
         let alone = start(&fleet.machine("a"));
@@ -296,6 +302,7 @@ mod suite_bucket {
     }
 
     #[test]
+    #[ignore = "suite bucket"]
     fn a_collector_works_while_the_bucket_is_away_and_publishes_all_when_it_is_back() {
         let fleet = Fleet::new();
         let plan = fleet.plan("a", "").with_small_heads();
@@ -313,6 +320,7 @@ mod suite_bucket {
     }
 
     #[test]
+    #[ignore = "suite bucket"]
     fn a_log_that_fills_while_the_bucket_is_silent_refuses_senders_until_it_is_published() {
         let fleet = Fleet::new();
         let mut plan = fleet.plan("a", "").with_small_heads();
@@ -349,6 +357,7 @@ mod suite_bucket {
     }
 
     #[test]
+    #[ignore = "suite bucket"]
     fn a_second_process_of_one_name_is_refused_and_one_that_lost_its_name_says_no_more_yes() {
         let fleet = Fleet::new();
         let first = fleet.start("a", WAIT);
@@ -379,6 +388,7 @@ mod suite_bucket {
     }
 
     #[test]
+    #[ignore = "suite bucket"]
     fn an_empty_disk_continues_from_the_bucket_under_the_old_name() {
         let fleet = Fleet::new();
         let owner = fleet.start("a", "");
@@ -394,6 +404,7 @@ mod suite_bucket {
     }
 
     #[test]
+    #[ignore = "suite bucket"]
     fn evicted_parts_are_searched_through_a_restart_and_data_fetch_brings_them_back() {
         let fleet = Fleet::new();
         let plan = fleet.plan("a", "local_size: 1B").with_small_heads();

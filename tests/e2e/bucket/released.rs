@@ -49,6 +49,7 @@ mod suite_bucket {
 
     /// `UPDATE_EXPECT=1` writes the sample if it is missing.
     #[test]
+    #[ignore = "suite bucket"]
     fn a_directory_that_has_published_keeps_its_name_its_starts_and_its_token() {
         let archive = repository().join("tests/formats/published-1/data.tar.gz").display().to_string();
         if std::env::var_os("UPDATE_EXPECT").is_some() && !Path::new(&archive).exists() {

@@ -103,6 +103,7 @@ mod suite_network {
     use super::*;
 
     #[test]
+    #[ignore = "suite network"]
     fn every_request_of_the_client_gets_the_same_response_from_every_store() {
         for kind in StoreKind::wanted() {
             println!("the requests of the client against {kind:?}");

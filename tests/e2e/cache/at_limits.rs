@@ -47,6 +47,7 @@ mod suite_limits {
     use super::*;
 
     #[test]
+    #[ignore = "suite limits"]
     fn keys_and_unread_replies_of_one_tenant_leave_memory_for_others() {
         let dir = tempfile::tempdir().unwrap();
         let [(tenant_token, own_entry), (other, entry)] = [token("own"), token("other")];
@@ -65,6 +66,7 @@ mod suite_limits {
     }
 
     #[test]
+    #[ignore = "suite limits"]
     fn near_values_are_copied_no_faster_than_their_client_reads() {
         let address = reserve_address().unwrap();
         let dir = tempfile::tempdir().unwrap();
@@ -89,6 +91,7 @@ mod suite_faults {
     use super::*;
 
     #[test]
+    #[ignore = "suite faults"]
     fn a_durable_key_that_memory_or_disk_refuses_is_never_acknowledged() {
         require_program("strace");
         let dir = tempfile::tempdir().unwrap();

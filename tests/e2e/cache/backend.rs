@@ -153,6 +153,7 @@ mod suite_redis {
     use super::*;
 
     #[test]
+    #[ignore = "suite redis"]
     fn services_use_a_real_server_through_the_same_address() {
         let address = reserve_address().unwrap();
         let _server = RedisServer::start(address);
@@ -163,6 +164,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_script_reads_and_writes_the_keys_of_a_server_over_http() {
         let address = reserve_address().unwrap();
         let _server = RedisServer::start(address);
@@ -179,6 +181,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_client_that_keeps_values_itself_is_told_of_changes_by_the_server() {
         let address = reserve_address().unwrap();
         let _server = RedisServer::start(address);
@@ -201,6 +204,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_script_cannot_lead_the_proxy_to_another_server() {
         let address = reserve_address().unwrap();
         let _server = RedisServer::start(address);
@@ -210,6 +214,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_read_is_sent_again_when_the_connection_breaks_and_a_write_is_not() {
         let address = reserve_address().unwrap();
         let _server = RedisServer::with(address, &["--requirepass", "behind", "--enable-debug-command", "yes"]);
@@ -237,6 +242,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_server_is_reached_by_tls_when_its_url_wants_that() {
         let dir = tempfile::tempdir().unwrap();
         let path = |file: &str| dir.path().join(file).display().to_string();
@@ -269,6 +275,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn services_use_valkey_through_the_same_address() {
         let address = reserve_address().unwrap();
         let _server = RedisServer::valkey(address, &["--requirepass", "behind"]);
@@ -279,6 +286,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_login_at_the_server_is_never_exchanged_for_that_of_the_configuration() {
         use std::io::{Read, Write};
         let address = reserve_address().unwrap();
@@ -303,6 +311,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn the_embedded_cache_answers_random_commands_as_redis_does() {
         let address = reserve_address().unwrap();
         let _server = RedisServer::with(address, &[]);
@@ -311,6 +320,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn the_embedded_cache_answers_the_new_commands_as_redis_8_and_valkey_9_do() {
         let [redis, valkey] = [(); 2].map(|()| reserve_address().unwrap());
         let _servers = (RedisServer::redis_8(redis), RedisServer::valkey(valkey, &[]));
@@ -319,6 +329,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn new_commands_reach_a_backend_and_drop_near_values() {
         let address = reserve_address().unwrap();
         let _server = RedisServer::redis_8(address);
@@ -345,6 +356,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_client_keeps_its_connection_when_the_primary_fails_over() {
         let [first, second, sentinel] = [(); 3].map(|()| reserve_address().unwrap());
         let dir = tempfile::tempdir().unwrap();
@@ -375,6 +387,7 @@ mod suite_limits {
     use super::*;
 
     #[test]
+    #[ignore = "suite limits"]
     fn before_a_server_a_client_that_lies_or_does_not_read_hurts_nobody_else_either() {
         let address = reserve_address().unwrap();
         let _server = RedisServer::with(address, &[]);
@@ -384,6 +397,7 @@ mod suite_limits {
     }
 
     #[test]
+    #[ignore = "suite limits"]
     fn a_client_keeps_its_connection_while_the_server_is_away() {
         let address = reserve_address().unwrap();
         let server = RedisServer::start(address);
@@ -414,6 +428,7 @@ mod suite_limits {
     }
 
     #[test]
+    #[ignore = "suite limits"]
     fn long_values_pass_whole_also_when_the_client_reads_slowly() {
         use std::io::{Read, Write};
         const BYTES: usize = 64_000_000;

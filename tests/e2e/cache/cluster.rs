@@ -92,6 +92,7 @@ mod suite_redis {
     use super::*;
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_cluster_looks_like_one_server() {
         let cluster = Cluster::start(0);
         let (_dir, cache) = cluster.before("");
@@ -129,6 +130,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn commands_over_several_slots_are_split_and_an_error_names_its_keys() {
         let cluster = Cluster::start(0);
         let (_dir, cache) = cluster.before("namespaces: [{ name: k, near: true }]");
@@ -193,6 +195,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_client_that_keeps_values_hears_of_changes_on_every_server() {
         let mut cluster = Cluster::start(0);
         let (_dir, cache) = cluster.before("");
@@ -250,6 +253,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn the_http_api_answers_its_table_on_a_cluster() {
         let cluster = Cluster::start(0);
         let (_dir, cache) = cluster.before("");
@@ -261,6 +265,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn clients_of_a_cluster_need_not_know_that_it_is_one() {
         let cluster = Cluster::start(0);
         let (_dir, cache) = cluster.before("");
@@ -270,6 +275,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_slot_that_moves_loses_and_doubles_nothing() {
         let cluster = Cluster::start(0);
         let (_dir, cache) = cluster.before("");
@@ -305,6 +311,7 @@ mod suite_redis {
 
     /// The old server never reports this key, just as it reports nothing for seconds after a large slot has moved in one step.
     #[test]
+    #[ignore = "suite redis"]
     fn near_values_are_dropped_when_their_slot_moves() {
         let cluster = Cluster::start(0);
         let (_dir, cache) = cluster.before("namespaces: [{ name: page, near: true }]");
@@ -323,6 +330,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_primary_of_a_cluster_dies_and_no_client_loses_its_connection() {
         let mut cluster = Cluster::start(1);
         let (_dir, cache) = cluster.before("");

@@ -78,6 +78,7 @@ mod suite_redis {
     use super::*;
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_certificate_is_the_identity_of_a_service() {
         let dir = tempfile::tempdir().unwrap();
         certificates(dir.path());
@@ -99,6 +100,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_cache_that_the_network_can_reach_wants_to_know_who_comes() {
         let dir = tempfile::tempdir().unwrap();
         certificates(dir.path());

@@ -108,6 +108,7 @@ mod suite_redis {
     use super::*;
 
     #[test]
+    #[ignore = "suite redis"]
     fn all_connections_follow_an_address_that_is_repointed() {
         for demotion in ["replicaof 127.0.0.1 1", "ping"] {
             check_repointed(&[], demotion, |cache, mut subscriber| {
@@ -118,6 +119,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn writes_follow_a_repointed_address_although_the_server_does_not_allow_info() {
         check_repointed(&["--rename-command", "info", ""], "replicaof 127.0.0.1 1", |_, _| {});
     }
@@ -127,6 +129,7 @@ mod suite_limits {
     use super::*;
 
     #[test]
+    #[ignore = "suite limits"]
     fn writes_follow_a_forced_failover_although_the_old_primary_still_accepts_them() {
         let mut setup = Setup::start();
         let mut multiplexed = setup.cache.open();
@@ -147,6 +150,7 @@ mod suite_limits {
     }
 
     #[test]
+    #[ignore = "suite limits"]
     fn near_values_subscribers_and_blocked_clients_leave_an_old_primary_that_hangs() {
         let mut setup = Setup::start();
         let [mut reader, mut subscriber, mut worker] = [(); 3].map(|()| setup.cache.open());

@@ -50,18 +50,21 @@ mod suite_limits {
     const SMALL: [usize; 8] = [600, 800, 1_000, 1_300, 1_800, 2_300, 3_000, 4_000];
 
     #[test]
+    #[ignore = "suite limits"]
     fn deleted_strings_of_changing_sizes_leave_no_memory_behind() {
         check(SMALL, ["set # VALUE", "del #", "get #"]);
         check([11_000, 13_000, 16_000, 20_000, 24_000, 30_000, 40_000, 48_000], ["set # VALUE", "del #", "get #"]);
     }
 
     #[test]
+    #[ignore = "suite limits"]
     fn values_that_are_overwritten_or_expire_leave_no_memory_behind() {
         check(SMALL, ["set # VALUE", "set # x", "get #"]);
         check(SMALL, ["set # VALUE", "pexpireat # 1", "get #"]);
     }
 
     #[test]
+    #[ignore = "suite limits"]
     fn removed_elements_and_collections_leave_no_memory_behind() {
         check(SMALL, ["hset all # VALUE", "hdel all #", "hget all #"]);
         check(SMALL, ["rpush # VALUE", "del #", "lindex # 0"]);

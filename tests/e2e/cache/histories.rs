@@ -158,6 +158,7 @@ mod suite_limits {
     use super::*;
 
     #[test]
+    #[ignore = "suite limits"]
     fn concurrent_clients_are_told_nothing_old_and_nothing_of_others() {
         let seconds = u64::try_from(rounds(3, 60)).unwrap();
         for namespace in ["{ name: near, near: true }", "{ name: near }"] {
@@ -167,6 +168,7 @@ mod suite_limits {
     }
 
     #[test]
+    #[ignore = "suite limits"]
     fn the_checker_of_histories_finds_the_faults_that_are_planted() {
         // Reads and writes share a connection where nothing is kept near, so one gets the reply of the other.
         for (fault, namespace) in [(Fault::NoUpdates, "{ name: near, near: true }"), (Fault::Shifted, "{ name: near }")]

@@ -171,6 +171,7 @@ mod suite_redis {
     use super::*;
 
     #[test]
+    #[ignore = "suite redis"]
     fn the_http_api_answers_its_table_on_a_server_with_a_user_and_a_database() {
         let address = reserve_address().unwrap();
         let dir = tempfile::tempdir().unwrap();

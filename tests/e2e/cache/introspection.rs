@@ -96,6 +96,7 @@ mod suite_redis {
     use super::*;
 
     #[test]
+    #[ignore = "suite redis"]
     fn commands_are_described_as_redis_describes_them() {
         let cache = CacheProcess::start("");
         let address = reserve_address().unwrap();

@@ -141,16 +141,19 @@ mod suite_redis {
     use super::*;
 
     #[test]
+    #[ignore = "suite redis"]
     fn celery_finds_every_job_after_a_kill() {
         Library { program: "venv/bin/python", script: "celery_jobs.py", redelivers: true }.check_beside_redis();
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn bullmq_finds_every_job_after_a_kill() {
         Library { program: "node", script: "bullmq_jobs.js", redelivers: true }.check_beside_redis();
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn sidekiq_finds_every_job_after_a_kill() {
         require_program("sidekiq");
         Library { program: "ruby", script: "sidekiq_jobs.rb", redelivers: false }.check_beside_redis();
@@ -161,6 +164,7 @@ mod suite_faults {
     use super::*;
 
     #[test]
+    #[ignore = "suite faults"]
     fn a_blocked_worker_hears_of_a_job_only_when_its_move_is_durable() {
         require_program("strace");
         let dir = tempfile::tempdir().unwrap();

@@ -28,6 +28,7 @@ mod suite_redis {
     use super::*;
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_value_is_fetched_once_and_kept_until_it_changes() {
         let address = reserve_address().unwrap();
         let _server = RedisServer::with(address, &[]);
@@ -72,6 +73,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn when_a_server_is_full_or_comes_back_empty_clients_are_reported_the_truth() {
         let address = reserve_address().unwrap();
         let server = RedisServer::with(address, &["--maxmemory", "4mb", "--maxmemory-policy", "noeviction"]);
@@ -94,6 +96,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn of_many_clients_that_miss_a_value_at_once_one_asks_the_server() {
         let address = reserve_address().unwrap();
         let server = RedisServer::with(address, &[]);
@@ -123,6 +126,7 @@ mod suite_limits {
     use super::*;
 
     #[test]
+    #[ignore = "suite limits"]
     fn while_the_server_is_down_old_values_are_given_out_where_that_is_allowed() {
         let address = reserve_address().unwrap();
         let server = RedisServer::with(address, &[]);

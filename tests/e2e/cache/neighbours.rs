@@ -195,6 +195,7 @@ mod suite_limits {
     use super::*;
 
     #[test]
+    #[ignore = "suite limits"]
     fn responses_that_nobody_reads_and_bytes_that_are_only_announced_stay_within_the_memory_budget() {
         let cache = CacheProcess::start("memory: { budget: 256MiB }\n");
         let value = "x".repeat(12_000_000);
@@ -232,6 +233,7 @@ mod suite_limits {
     }
 
     #[test]
+    #[ignore = "suite limits"]
     fn before_a_server_clients_that_ask_for_much_and_read_nothing_hold_up_nobody() {
         let address = reserve_address().unwrap();
         let _server = RedisServer::with(address, &[]);
@@ -262,6 +264,7 @@ mod suite_redis {
     use super::*;
 
     #[test]
+    #[ignore = "suite redis"]
     fn before_a_server_a_batch_that_gets_too_much_is_refused_and_changes_nothing() {
         let address = reserve_address().unwrap();
         let dir = tempfile::tempdir().unwrap();
@@ -270,6 +273,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_script_or_a_pause_that_holds_up_a_server_is_ended_through_the_same_address() {
         let address = reserve_address().unwrap();
         let _server = RedisServer::with(address, &["--busy-reply-threshold", "100"]);

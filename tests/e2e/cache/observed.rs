@@ -124,6 +124,7 @@ mod suite_redis {
     use super::*;
 
     #[test]
+    #[ignore = "suite redis"]
     fn before_a_server_operators_see_its_commands_and_hot_keys_too() {
         let address = reserve_address().unwrap();
         let _server = RedisServer::with(address, &[]);

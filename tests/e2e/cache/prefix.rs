@@ -143,6 +143,7 @@ mod suite_redis {
     use super::*;
 
     #[test]
+    #[ignore = "suite redis"]
     fn before_a_server_services_with_a_prefix_never_meet_under_one_name() {
         let address = reserve_address().unwrap();
         let _server = RedisServer::with(address, &[]);

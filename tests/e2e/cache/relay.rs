@@ -83,6 +83,7 @@ mod suite_redis {
     use super::*;
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_pipeline_runs_and_is_answered_in_order_whichever_connections_it_needs() {
         let setup = Setup::start();
         let script = "eval \"return redis.call('incr', 'n')\" 0";
@@ -103,6 +104,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_transaction_and_its_watch_stay_on_one_connection() {
         let setup = Setup::start();
         let client = &mut setup.cache.open();
@@ -119,6 +121,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_blocked_client_waits_alone_and_takes_no_job_after_it_has_left() {
         let mut setup = Setup::start();
         let mut worker = setup.cache.open();
@@ -135,6 +138,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_subscriber_gets_messages_of_any_length_until_the_server_closes_its_connection() {
         let mut setup = Setup::start();
         let subscriber = &mut setup.cache.open();
@@ -149,6 +153,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_client_that_closes_its_sending_side_still_gets_its_replies() {
         let setup = Setup::start();
         let mut client = setup.cache.open();
@@ -158,6 +163,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_read_does_not_wait_behind_a_write_that_the_server_has_paused() {
         let mut setup = Setup::start();
         let bystander = &mut setup.cache.open();
@@ -177,6 +183,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn reads_and_writes_hear_busy_from_the_server_while_the_script_of_another_client_runs() {
         let mut setup = Setup::start();
         let mut bystander = setup.cache.open();
@@ -195,6 +202,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_client_that_does_not_read_asks_the_server_for_a_bounded_amount_and_one_that_reads_late_gets_everything() {
         let mut setup = Setup::start();
         assert_eq!(setup.cache.say("setrange big 499999 x"), "500000");
@@ -215,6 +223,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn no_part_of_a_transaction_runs_when_its_connection_cannot_be_opened() {
         let mut setup = Setup::start();
         let mut clients = [(); 3].map(|()| setup.cache.open());
@@ -240,6 +249,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_server_that_takes_no_more_connections_still_answers_over_http() {
         let mut setup = Setup::start();
         assert_eq!(ask(&setup.cache, "PUT", "/v1/cache/a/1", &[], "x").0, 204);
@@ -250,6 +260,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_setting_applies_only_when_the_server_has_applied_it() {
         let setup = Setup::start();
         assert_eq!(setup.cache.say("set a 1"), "OK");
@@ -267,6 +278,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_setting_that_the_server_refuses_fails_only_the_client_that_chose_it() {
         let mut setup = Setup::start();
         assert_eq!(setup.direct.say("acl setuser default -client|setname"), "OK");
@@ -280,6 +292,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn hello_renames_a_dedicated_connection() {
         let setup = Setup::start();
         let client = &mut setup.cache.open();
@@ -290,6 +303,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn the_writes_of_a_client_that_leaves_without_reading_are_carried_out_and_it_takes_no_job() {
         let mut setup = Setup::start();
         let script = "eval \"return redis.call('incr', 'n')\" 0";
@@ -313,6 +327,7 @@ mod suite_redis {
 
     /// Like redis-py, the client writes its whole pipeline before it reads. The replies to its beginning fill the sockets.
     #[test]
+    #[ignore = "suite redis"]
     fn a_pipeline_that_is_written_whole_before_any_reply_is_read_is_answered_or_refused() {
         let setup = Setup::start_with(|server| server, "memory: { budget: 128MiB }\n");
         assert_eq!(setup.cache.say("setrange big 299999 x"), "300000");
@@ -332,6 +347,7 @@ mod suite_redis {
 
     /// On the slow link, a read that is queued behind 20 MB of replies for other clients times out.
     #[test]
+    #[ignore = "suite redis"]
     fn a_read_does_not_wait_behind_the_replies_for_clients_that_come_and_leave() {
         let setup = Setup::start_behind(slow_link);
         let bystander = &mut setup.cache.open();
@@ -348,6 +364,7 @@ mod suite_redis {
 
     #[cfg(target_os = "linux")]
     #[test]
+    #[ignore = "suite redis"]
     fn the_connections_of_a_blocked_client_have_keepalive_in_both_directions() {
         let mut setup = Setup::start();
         let mut worker = setup.cache.open();
@@ -370,6 +387,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn a_read_does_not_wait_behind_the_long_replies_of_clients_that_pipeline_and_do_not_read() {
         let setup = Setup::start_behind(slow_link);
         let bystander = &mut setup.cache.open();

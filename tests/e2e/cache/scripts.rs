@@ -178,6 +178,7 @@ mod suite_redis {
     use super::*;
 
     #[test]
+    #[ignore = "suite redis"]
     fn scripts_and_their_libraries_answer_as_on_redis() {
         let address = reserve_address().unwrap();
         let _server = RedisServer::with(address, &[]);

@@ -89,6 +89,7 @@ mod suite_redis {
 
     /// A backend does not separate tenants, so only callers that may act for the tenant that owns it get any keys.
     #[test]
+    #[ignore = "suite redis"]
     fn another_tenant_cannot_reach_the_keys_of_a_backend_over_any_way_in() {
         let dir = tempfile::tempdir().unwrap();
         let [(owner, own_entry), (stranger, entry)] = [token("owner"), token("stranger")];
@@ -121,6 +122,7 @@ mod suite_redis {
     }
 
     #[test]
+    #[ignore = "suite redis"]
     fn before_a_server_a_service_keeps_to_its_rules_and_has_its_own_timeout() {
         let dir = tempfile::tempdir().unwrap();
         let [shop, batch] = [token("shop"), token("batch")];

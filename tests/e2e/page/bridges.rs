@@ -162,6 +162,7 @@ mod suite_browser {
     use super::*;
 
     #[test]
+    #[ignore = "suite browser"]
     fn operators_see_the_cache_and_the_queue_of_their_process_and_mend_dead_letters() {
         let dir = tempfile::tempdir().unwrap();
         let Whole { process, cache, queue } = whole(dir.path(), "");
@@ -171,6 +172,7 @@ mod suite_browser {
     }
 
     #[test]
+    #[ignore = "suite browser"]
     fn one_field_finds_anything_with_a_name() {
         let dir = tempfile::tempdir().unwrap();
         let Whole { process, cache, queue } = whole_with_namespaces(dir.path(), "{ name: wishlist }", "");
@@ -181,6 +183,7 @@ mod suite_browser {
 
     /// The browser test starts the provider and the collector. This process is their remote cache and queue.
     #[test]
+    #[ignore = "suite browser"]
     fn people_sign_in_by_openid_connect_and_reach_bridges_elsewhere() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("tokens.yaml");

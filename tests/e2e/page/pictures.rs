@@ -11,6 +11,7 @@ mod suite_browser {
     use super::*;
 
     #[test]
+    #[ignore = "suite browser"]
     fn the_pictures_of_the_readme_are_made_of_the_demo() {
         let dir = tempfile::tempdir().unwrap();
         let folder = std::env::var_os(KEPT_PICTURES).map_or_else(|| dir.path().join("pictures"), PathBuf::from);

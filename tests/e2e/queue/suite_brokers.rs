@@ -13,12 +13,14 @@ use super::contract::CONTRACT;
 use super::deployment::{Backend, Cluster, run_cases, start_replicas};
 
 #[test]
+#[ignore = "suite brokers"]
 fn three_replicas_on_rabbitmq_keep_the_contract() {
     let cluster = Cluster::start(Backend::RabbitMq, 1);
     run_cases(CONTRACT, &cluster, &start_replicas(&cluster.config(), 3));
 }
 
 #[test]
+#[ignore = "suite brokers"]
 fn three_replicas_on_kafka_keep_the_contract() {
     let cluster = Cluster::start(Backend::Kafka, 1);
     run_cases(CONTRACT, &cluster, &start_replicas(&cluster.config(), 3));

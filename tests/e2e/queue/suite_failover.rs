@@ -31,11 +31,13 @@ const KEYS_PER_PUBLISHER: usize = 8;
 const SLOT_COUNT: usize = 5;
 
 #[test]
+#[ignore = "suite failover"]
 fn faults_on_rabbitmq_lose_reorder_and_strand_nothing() {
     check(Cluster::start(Backend::RabbitMq, 3));
 }
 
 #[test]
+#[ignore = "suite failover"]
 fn faults_on_kafka_lose_reorder_and_strand_nothing() {
     check(Cluster::start(Backend::Kafka, 3));
 }

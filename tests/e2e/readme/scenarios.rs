@@ -78,6 +78,7 @@ mod suite_network {
     use super::*;
 
     #[test]
+    #[ignore = "suite network"]
     fn a_flask_application_is_instrumented_searched_and_alerted_on() {
         let page = "docs/getting-started.md";
         let [
@@ -127,6 +128,7 @@ mod suite_network {
     }
 
     #[test]
+    #[ignore = "suite network"]
     fn a_lost_machine_is_replaced_from_the_bucket_and_the_bucket_is_left_again() {
         let mut machines = Machines::new();
         let [keys, start, restore, restart, fetch] = lines("docs/operations/high-availability.md");
@@ -165,6 +167,7 @@ mod suite_network {
     }
 
     #[test]
+    #[ignore = "suite network"]
     fn the_demo_goes_on_until_it_is_stopped() {
         let machines = Machines::new();
         let [demo] = lines("docs/sending-data.md");
@@ -176,6 +179,7 @@ mod suite_network {
     }
 
     #[test]
+    #[ignore = "suite network"]
     fn the_gate_judges_the_demo_and_diff_compares_it() {
         let mut machines = Machines::new();
         let [gate, by_time, by_field, versions, days, collectors] = lines("docs/deployment-gates.md");
@@ -202,6 +206,7 @@ mod suite_network {
     }
 
     #[test]
+    #[ignore = "suite network"]
     fn tails_show_what_arrives_and_a_backup_starts() {
         let machines = Machines::new();
         let [queue] = lines("docs/queue.md");
@@ -233,6 +238,7 @@ mod suite_network {
     }
 
     #[test]
+    #[ignore = "suite network"]
     fn an_incident_opens_and_noon_is_saved() {
         let machines = Machines::new();
         let [save, open] = lines("docs/incident-files.md");
@@ -248,6 +254,7 @@ mod suite_network {
     }
 
     #[test]
+    #[ignore = "suite network"]
     fn the_cache_is_followed_and_takes_a_token_or_a_certificate() {
         let machines = Machines::new();
         let [new_token, with_token, with_certificate, tail] = lines("docs/cache.md");
@@ -273,6 +280,7 @@ mod suite_network {
     }
 
     #[test]
+    #[ignore = "suite network"]
     fn a_terminal_presents_a_token_and_a_certificate() {
         let mut machines = Machines::new();
         let [exports, search] = lines("docs/operations/security.md");

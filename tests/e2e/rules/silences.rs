@@ -149,6 +149,7 @@ mod suite_prometheus {
     use super::*;
 
     #[test]
+    #[ignore = "suite prometheus"]
     fn alertmanager_gets_the_times_of_later_and_recurring_silences_and_a_test_that_expires() {
         let dir = tempfile::tempdir().unwrap();
         let (_process, manager) = alertmanager(dir.path());
@@ -188,6 +189,7 @@ mod suite_prometheus {
     }
 
     #[test]
+    #[ignore = "suite prometheus"]
     fn a_silence_holds_for_a_webhook_and_in_alertmanager_until_it_is_ended() {
         let dir = tempfile::tempdir().unwrap();
         let (_process, manager) = alertmanager(dir.path());
@@ -245,6 +247,7 @@ mod suite_prometheus {
     }
 
     #[test]
+    #[ignore = "suite prometheus"]
     fn a_cluster_of_alertmanagers_gets_one_copy_also_after_it_was_away_and_lost_it() {
         let dir = tempfile::tempdir().unwrap();
         let managers = [(); 2].map(|()| reserve_address().unwrap());
@@ -279,6 +282,7 @@ mod suite_prometheus {
     }
 
     #[test]
+    #[ignore = "suite prometheus"]
     fn a_copy_that_is_edited_is_restored_and_one_that_is_refused_does_not_fail_the_alertmanager() {
         let dir = tempfile::tempdir().unwrap();
         let (_process, manager) = alertmanager(dir.path());
@@ -307,6 +311,7 @@ mod suite_prometheus {
     }
 
     #[test]
+    #[ignore = "suite prometheus"]
     fn a_tenant_saves_rules_and_silences_only_its_own_alerts_in_a_shared_alertmanager() {
         let dir = tempfile::tempdir().unwrap();
         let (_process, manager) = alertmanager(dir.path());

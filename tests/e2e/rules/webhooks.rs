@@ -131,6 +131,7 @@ mod suite_prometheus {
     }
 
     #[test]
+    #[ignore = "suite prometheus"]
     fn a_webhook_gets_the_messages_that_alertmanager_sends_for_the_same_alerts() {
         let dir = tempfile::tempdir().unwrap();
         let route = json!({ "group_by": ["alertname"], "group_wait": "3s", "group_interval": "3s" });
@@ -150,6 +151,7 @@ mod suite_prometheus {
     }
 
     #[test]
+    #[ignore = "suite prometheus"]
     fn reminders_come_as_from_alertmanager_and_do_not_wait_for_a_resend() {
         let dir = tempfile::tempdir().unwrap();
         // The rule is evaluated only once, so it never resends its alert.

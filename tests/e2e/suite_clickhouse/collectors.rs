@@ -21,6 +21,7 @@ use tests::senders::{History, LoadPlan, Senders};
 const TRACE: &str = "0af7651916cd43dd8448eb211c80319c";
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn pages_tails_and_traces_cover_both_collectors() {
     let fleet = Fleet::for_one_server();
     let both = [fleet.start("a"), fleet.start("b")];
@@ -84,6 +85,7 @@ fn pages_tails_and_traces_cover_both_collectors() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn promql_covers_both_collectors_and_keeps_tenants_apart() {
     let fleet = Fleet::for_one_server();
     let [shop, bank] = ["shop", "bank"].map(|name| new_token(name, "ingest,query", &[name]));
@@ -115,6 +117,7 @@ fn promql_covers_both_collectors_and_keeps_tenants_apart() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn a_request_that_is_repeated_at_the_other_collector_is_found_once() {
     let fleet = Fleet::for_three_shards();
     let wire = Wire::to(fleet.clickhouse.nodes[1].http).unwrap();
@@ -140,6 +143,7 @@ fn a_request_that_is_repeated_at_the_other_collector_is_found_once() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn a_request_that_two_collectors_write_at_the_same_time_is_found_once() {
     let fleet = Fleet::for_three_shards();
     let client = super::contract::cluster_client(&fleet.clickhouse);
@@ -174,6 +178,7 @@ fn a_request_that_two_collectors_write_at_the_same_time_is_found_once() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn a_killed_collector_is_named_as_missing_and_a_stopped_one_is_not() {
     let fleet = Fleet::for_one_server();
     let [a, killed, stopped] = ["a", "killed", "stopped"].map(|name| fleet.start(name));
@@ -222,6 +227,7 @@ fn a_killed_collector_is_named_as_missing_and_a_stopped_one_is_not() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn deletes_hold_on_all_collectors_and_leave_the_shards() {
     let mut fleet = Fleet::for_three_shards();
     let mut a = fleet.start("a");
@@ -267,6 +273,7 @@ fn deletes_hold_on_all_collectors_and_leave_the_shards() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn totals_that_another_collector_has_deleted_are_not_written_again() {
     let fleet = Fleet::for_one_server();
     let [a, running, stopped] = ["a", "running", "stopped"].map(|name| fleet.start(name));
@@ -293,6 +300,7 @@ fn totals_that_another_collector_has_deleted_are_not_written_again() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn on_one_server_deleted_rows_are_removed() {
     let fleet = Fleet::for_one_server();
     let a = fleet.start("a");
@@ -314,6 +322,7 @@ fn on_one_server_deleted_rows_are_removed() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn deltas_and_spans_count_once_however_they_are_spread_and_through_kills() {
     let fleet = Fleet::for_one_server();
     let mut a = fleet.start("a");
@@ -361,6 +370,7 @@ fn deltas_and_spans_count_once_however_they_are_spread_and_through_kills() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn calls_count_once_when_their_spans_go_to_different_collectors() {
     // The first collector waits for more spans than one parameter holds.
     const TRACES: u128 = 1_500;
@@ -427,6 +437,7 @@ fn calls_count_once_when_their_spans_go_to_different_collectors() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn the_graph_pairs_spans_whose_ids_count_up() {
     let fleet = Fleet::for_one_server();
     let process = fleet.start("a");
@@ -456,6 +467,7 @@ fn the_graph_pairs_spans_whose_ids_count_up() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn a_new_metric_is_found_after_many_queries_for_it_have_found_nothing() {
     let fleet = Fleet::for_one_server();
     let [a, b] = ["a", "b"].map(|name| fleet.start(name));

@@ -150,6 +150,7 @@ fn search_request(filter: Filter) -> SearchRequest {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn every_example_of_the_search_reference_holds() {
     let mut shards = Shards::start();
     let examples = search_examples();
@@ -166,6 +167,7 @@ fn every_example_of_the_search_reference_holds() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn a_scalar_hides_a_later_map_of_the_same_key_in_counts() {
     let mut shards = Shards::start();
     let map = ("code", Value::Map(vec![("x".into(), Value::Int(1))]));
@@ -178,6 +180,7 @@ fn a_scalar_hides_a_later_map_of_the_same_key_in_counts() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn records_are_found_after_thousands_of_failed_inserts() {
     let mut shards = Shards::start();
     shards.store("shop", 1, vec![record("paid")]);
@@ -187,6 +190,7 @@ fn records_are_found_after_thousands_of_failed_inserts() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn a_delete_is_refused_before_its_list_outgrows_the_memory_of_a_search() {
     let mut shards = Shards::start();
     shards.store("shop", 1, vec![record("paid")]);
@@ -208,6 +212,7 @@ fn a_delete_is_refused_before_its_list_outgrows_the_memory_of_a_search() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn each_insert_of_a_move_keeps_the_spans_of_failed_traces() {
     let shards = Shards::start();
     let tenant = "shop".parse().unwrap();
@@ -233,6 +238,7 @@ fn each_insert_of_a_move_keeps_the_spans_of_failed_traces() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn random_filters_find_what_the_reference_finds() {
     let mut shards = Shards::start();
     let config = random_cases::cases(u32::try_from(rounds(150, 1_000)).unwrap());
@@ -302,6 +308,7 @@ fn rows_fetched_for_counts(shards: &Shards) -> BTreeMap<&'static str, u64> {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn a_count_fetches_no_more_rows_when_the_records_double() {
     let mut shards = Shards::start();
     store_orders(&mut shards);
@@ -312,6 +319,7 @@ fn a_count_fetches_no_more_rows_when_the_records_double() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn common_filters_fetch_only_their_matches_and_pages_have_no_gaps() {
     let mut shards = Shards::start();
     store_orders(&mut shards);

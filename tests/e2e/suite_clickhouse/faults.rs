@@ -126,6 +126,7 @@ fn all_kept(web: SocketAddr, history: &[SentRequest]) {
 
 /// Each round has every kind of fault, without time to recover between them.
 #[test]
+#[ignore = "suite clickhouse"]
 fn after_kills_and_cuts_every_acknowledged_record_is_found_once() {
     let dir = tempfile::tempdir().unwrap();
     let cluster = three_shards(dir.path());
@@ -179,6 +180,7 @@ fn after_kills_and_cuts_every_acknowledged_record_is_found_once() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn while_clickhouse_is_down_the_log_fills_and_then_senders_are_refused() {
     let dir = tempfile::tempdir().unwrap();
     let mut clickhouse = start_servers(dir.path(), 1);
@@ -232,6 +234,7 @@ fn while_clickhouse_is_down_the_log_fills_and_then_senders_are_refused() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn a_collector_whose_disk_is_lost_can_be_removed_from_the_list() {
     let fleet = Fleet::for_one_server();
     let [reader, stopped, killed] = ["reader", "stopped", "killed"].map(|name| fleet.start(name));

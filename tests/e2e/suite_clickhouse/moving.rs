@@ -11,6 +11,7 @@ use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
 use tests::senders::{History, LoadPlan, Senders};
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn an_interrupted_move_is_continued_and_another_collector_finds_all_once() {
     let fleet = Fleet::for_one_server();
     let node = &fleet.clickhouse.nodes[0];

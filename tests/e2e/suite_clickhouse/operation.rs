@@ -36,6 +36,7 @@ fn send(process: &OutriggerProcess, line: &str) {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn a_wrong_setting_is_explained_at_the_start() {
     let dir = tempfile::tempdir().unwrap();
     let cluster = start_servers(dir.path(), 2);
@@ -53,6 +54,7 @@ fn a_wrong_setting_is_explained_at_the_start() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn the_grants_of_the_guide_are_enough_and_a_missing_one_is_named() {
     let guide = fs::read_to_string(repository().join("docs/operations/clickhouse.md")).unwrap();
     let table = guide.split_once("| Grant | For |").unwrap().1.split_once("\n\n").unwrap().0;
@@ -90,6 +92,7 @@ fn the_grants_of_the_guide_are_enough_and_a_missing_one_is_named() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn replicas_that_would_double_or_miss_records_are_refused() {
     let mut fleet = Fleet::for_one_server();
     let [reachable, other] = [fleet.clickhouse.nodes[0].native, reserve_address().unwrap()].map(replica);
@@ -109,6 +112,7 @@ fn replicas_that_would_double_or_miss_records_are_refused() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn a_server_that_reaches_none_of_its_shards_does_not_look_empty() {
     let [mut front, mut shard] = [Fleet::for_one_server(), Fleet::for_one_server()];
     let cluster = format!(
@@ -131,6 +135,7 @@ fn a_server_that_reaches_none_of_its_shards_does_not_look_empty() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn a_collector_keeps_its_earlier_records_and_its_tail_shows_those_of_others() {
     let dir = tempfile::tempdir().unwrap();
     let clickhouse = start_servers(dir.path(), 1);
@@ -173,6 +178,7 @@ fn a_collector_keeps_its_earlier_records_and_its_tail_shows_those_of_others() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn a_query_whose_caller_has_gone_is_cancelled_in_clickhouse() {
     let dir = tempfile::tempdir().unwrap();
     let clickhouse = start_servers(dir.path(), 1);
@@ -195,6 +201,7 @@ fn a_query_whose_caller_has_gone_is_cancelled_in_clickhouse() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn the_tables_and_the_position_file_of_version_1_are_read() {
     let dir = tempfile::tempdir().unwrap();
     let sample = repository().join("tests/formats/clickhouse-1");
@@ -233,6 +240,7 @@ fn the_tables_and_the_position_file_of_version_1_are_read() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn a_data_directory_from_a_backup_is_refused_until_it_starts_as_a_new_collector() {
     let fleet = Fleet::for_one_server();
     let plan = fleet.plan("a");
@@ -256,6 +264,7 @@ fn a_data_directory_from_a_backup_is_refused_until_it_starts_as_a_new_collector(
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn a_restart_with_a_smaller_memory_budget_stores_every_acknowledged_sample() {
     let mut fleet = Fleet::for_one_server();
     let process = fleet.start("a");

@@ -24,6 +24,7 @@ fn query(process: &OutriggerProcess, text: &str) -> Value {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn no_profile_gives_a_silently_short_result() {
     let profiles = [
         "<max_result_rows>100</max_result_rows><result_overflow_mode>break</result_overflow_mode><max_block_size>100</max_block_size>",
@@ -79,6 +80,7 @@ fn limiting_proxy(fleet: &Fleet, address: SocketAddr) -> ExternalProcess {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn a_move_splits_its_inserts_for_a_proxy_with_a_size_limit() {
     let fleet = Fleet::for_one_server();
     let address = reserve_address().unwrap();
@@ -100,6 +102,7 @@ fn a_move_splits_its_inserts_for_a_proxy_with_a_size_limit() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn inserts_are_split_for_a_proxy_with_a_size_limit() {
     let fleet = Fleet::for_one_server();
     let address = reserve_address().unwrap();
@@ -113,6 +116,7 @@ fn inserts_are_split_for_a_proxy_with_a_size_limit() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn added_columns_and_emptied_tables_are_survived() {
     let fleet = Fleet::for_one_server();
     let node = &fleet.clickhouse.nodes[0];
@@ -140,6 +144,7 @@ fn added_columns_and_emptied_tables_are_survived() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn a_shard_that_refuses_writes_leaves_the_rows_of_one_attempt_on_the_others() {
     let fleet = Fleet::for_three_shards();
     let node = &fleet.clickhouse.nodes[1];
@@ -162,6 +167,7 @@ fn a_shard_that_refuses_writes_leaves_the_rows_of_one_attempt_on_the_others() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn a_shard_without_the_earlier_commits_hides_nothing_from_its_collector() {
     let mut fleet = Fleet::for_three_shards();
     fleet.clickhouse.nodes[1].restart_with(QUERY_LOG).unwrap();
@@ -189,6 +195,7 @@ fn a_shard_without_the_earlier_commits_hides_nothing_from_its_collector() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn an_unreadable_table_of_descriptions_does_not_hide_the_other_collectors() {
     let fleet = Fleet::for_one_server();
     let first = fleet.start("a");

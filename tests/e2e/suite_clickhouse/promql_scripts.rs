@@ -176,6 +176,7 @@ fn write_irregular(store: &MetricStore, seed: u64) {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn long_steps_give_the_results_of_the_embedded_store() {
     const QUERIES: [&str; 9] = [
         "jobs_total",
@@ -203,6 +204,7 @@ fn long_steps_give_the_results_of_the_embedded_store() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn the_scripts_of_prometheus_give_the_results_of_the_embedded_store() {
     let folder = std::env::var_os("OUTRIGGER_PROMQL_SCRIPTS").expect("`cargo xtask test clickhouse` names the scripts");
     let mut paths = Vec::from_iter(Path::new(&folder).read_dir().unwrap().map(|entry| entry.unwrap().path()));

@@ -67,6 +67,7 @@ fn example_target(language: &str, example: &str) -> String {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn each_construct_runs_where_the_guide_says() {
     let fleet = logging_fleet();
     let node = &fleet.clickhouse.nodes[0];
@@ -115,6 +116,7 @@ fn each_construct_runs_where_the_guide_says() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn promql_reads_each_sample_about_once() {
     const SERIES: u64 = 900;
     let fleet = logging_fleet();

@@ -454,16 +454,19 @@ fn random_log_records(seed: u64) -> Vec<Record> {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn rollups_of_spans_change_no_result() {
     Scenario::start(Signal::Spans, 3, seed()).run(random_spans(seed()));
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn rollups_of_log_records_change_no_result() {
     Scenario::start(Signal::Logs, 3, seed()).run(random_log_records(seed()));
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn rollups_follow_when_rows_are_removed_by_hand() {
     let seed = series_seed("CLICKHOUSE_SEED", 2);
     let signal = if seed.is_multiple_of(2) { Signal::Logs } else { Signal::Spans };
@@ -510,6 +513,7 @@ fn rollups_follow_when_rows_are_removed_by_hand() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn a_quiet_tenant_takes_few_statements_and_its_records_are_not_counted_again() {
     let mut scenario = Scenario::start(Signal::Logs, 1, seed());
     scenario.builders[0] = RollupBuilder::new(scenario.store.clone(), 1_000);
@@ -532,6 +536,7 @@ fn a_quiet_tenant_takes_few_statements_and_its_records_are_not_counted_again() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn deleted_names_leave_the_rollups_on_disk() {
     let mut scenario = Scenario::start(Signal::Spans, 1, 1);
     let spans =

@@ -40,6 +40,7 @@ fn notified(webhook: &Receiver<Value>) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn a_dead_holder_of_the_rules_is_replaced_by_one_collector_that_keeps_the_silences() {
     let fleet = Fleet::for_three_shards();
     let (a, from_a) = start_with_webhook(&fleet, "a");
@@ -86,6 +87,7 @@ fn a_dead_holder_of_the_rules_is_replaced_by_one_collector_that_keeps_the_silenc
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn with_a_dead_shard_new_alerts_on_metrics_fire_and_none_resolves() {
     let mut fleet = Fleet::for_three_shards();
     let (a, from_a) = start_with_webhook(&fleet, "a");
@@ -104,6 +106,7 @@ fn with_a_dead_shard_new_alerts_on_metrics_fire_and_none_resolves() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn an_alert_is_notified_once_and_the_other_collector_takes_the_rules_over() {
     let fleet = Fleet::for_one_server();
     let (a, from_a) = start_with_webhook(&fleet, "a");
@@ -128,6 +131,7 @@ fn an_alert_is_notified_once_and_the_other_collector_takes_the_rules_over() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn views_silences_and_rules_that_are_saved_at_one_collector_hold_on_all() {
     let fleet = Fleet::for_one_server();
     let a = fleet.start("a");
@@ -155,6 +159,7 @@ fn views_silences_and_rules_that_are_saved_at_one_collector_hold_on_all() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn an_incident_has_one_timeline_on_all_collectors() {
     let fleet = Fleet::for_one_server();
     let [a, b] = ["a", "b"].map(|name| start_ready(&fleet.plan(name).with_fast_timers()));
@@ -176,6 +181,7 @@ fn an_incident_has_one_timeline_on_all_collectors() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn an_slo_counts_the_requests_of_all_collectors_and_burns_on_all() {
     let fleet = Fleet::for_one_server();
     let [a, b] = ["a", "b"].map(|name| {
@@ -195,6 +201,7 @@ fn an_slo_counts_the_requests_of_all_collectors_and_burns_on_all() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn a_collector_says_who_sends_its_alerts_and_that_its_rule_files_differ() {
     let fleet = Fleet::for_one_server();
     let always = "groups: [{ name: shop, interval: 1s, rules: [{ alert: Always, expr: 'vector(1)' }] }]";

@@ -114,6 +114,7 @@ pub(super) fn difference(value: &Value, other: &Value, path: &str) -> Option<Str
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn the_demo_gives_the_responses_of_the_embedded_store() {
     let dir = tempfile::tempdir().unwrap();
     let cluster = three_shards(dir.path());
@@ -221,6 +222,7 @@ fn comparable_findings(findings: &Value) -> Value {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn the_labelled_incidents_have_the_findings_of_the_embedded_store() {
     let fleet = super::Fleet::for_three_shards();
     let start = (now().0 / 1_000_000_000 - 200).to_string();
@@ -241,6 +243,7 @@ fn the_labelled_incidents_have_the_findings_of_the_embedded_store() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn counts_that_would_not_fit_into_memory_together_are_read_in_portions() {
     const MINUTE: u128 = 60_000_000_000;
     let fleet = super::Fleet::for_one_server();
@@ -292,6 +295,7 @@ fn counts_that_would_not_fit_into_memory_together_are_read_in_portions() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn sampling_keeps_traces_with_their_logs_and_the_figures_of_services_right() {
     let fleet = Fleet::for_one_server();
     let address = fleet.clickhouse.nodes[0].http;
@@ -299,6 +303,7 @@ fn sampling_keeps_traces_with_their_logs_and_the_figures_of_services_right() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn rules_count_sampled_records_by_their_weights() {
     let fleet = Fleet::for_one_server();
     let address = fleet.clickhouse.nodes[0].http;
@@ -306,6 +311,7 @@ fn rules_count_sampled_records_by_their_weights() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn recorded_series_survive_a_kill() {
     let fleet = Fleet::for_one_server();
     let address = fleet.clickhouse.nodes[0].http;

@@ -156,6 +156,7 @@ mod suite_packaging {
     }
 
     #[test]
+    #[ignore = "suite packaging"]
     fn the_files_of_kubernetes_are_what_the_chart_renders() {
         let helm = checker("helm");
         for (path, text) in manifests::generate(&helm).unwrap() {
@@ -164,6 +165,7 @@ mod suite_packaging {
     }
 
     #[test]
+    #[ignore = "suite packaging"]
     fn the_workflows_pass_actionlint() {
         let actionlint = checker("actionlint");
         let folder = crate::repository().join(".github/workflows");
@@ -174,6 +176,7 @@ mod suite_packaging {
     }
 
     #[test]
+    #[ignore = "suite packaging"]
     fn only_the_archive_of_lua_is_sorted_however_it_was_filled() {
         // `env ar` stands in for `zig ar`.
         let scratch = Scratch::with("lua", &[("x y/a.o", "a"), ("x y/b.o", "b"), ("x y/c.o", "c")]);
@@ -190,6 +193,7 @@ mod suite_packaging {
     }
 
     #[test]
+    #[ignore = "suite packaging"]
     fn librdkafka_gets_the_compiler_of_the_target() {
         let mut wrapper = files::program(&crate::repository().join(binary::CC_WRAPPER));
         wrapper.env("TARGET", "aarch64-unknown-linux-gnu").env("CC_aarch64_unknown_linux_gnu", "echo");
@@ -199,6 +203,7 @@ mod suite_packaging {
     }
 
     #[test]
+    #[ignore = "suite packaging"]
     fn an_archive_does_not_depend_on_times_modes_or_the_order_of_writing() {
         let first = Scratch::with("first", &[("in/a/one", "1"), ("in/a/two", "2")]);
         let second = Scratch::with("second", &[("in/a/two", "2"), ("in/a/one", "1")]);
@@ -215,6 +220,7 @@ mod suite_packaging {
     }
 
     #[test]
+    #[ignore = "suite packaging"]
     fn a_release_takes_only_tracked_files_and_refuses_changes() {
         let texts =
             [("Cargo.toml", "version = \"1.2.3\"\n"), (".gitignore", "token\n"), ("a/kept", ""), ("a/token", "")];

@@ -339,6 +339,11 @@ const PLANTS: &[(&str, Plant, &str)] = &[
     ),
     (
         "no test is switched off",
+        Append("base/wal/src/log/tests.rs", "#[ignore = \"suite flaky\"]\nfn b() {}"),
+        "base/wal/src/log/tests.rs",
+    ),
+    (
+        "no test is switched off",
         Append("base/wal/src/log/tests.rs", "#[should_panic(expected = \"x\")]\nfn b() {}"),
         "base/wal/src/log/tests.rs",
     ),

@@ -91,6 +91,7 @@ fn one_blocked_worker_of_several_is_noticed_and_so_is_a_loop_of_one() {
 
 mod suite_limits {
     #[test]
+    #[ignore = "suite limits"]
     fn a_blocked_worker_is_counted_once() {
         assert_eq!(super::stalls_of_a_blocked_worker(), [1, 1]);
     }

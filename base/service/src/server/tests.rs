@@ -558,6 +558,7 @@ mod suite_limits {
     use super::*;
 
     #[test]
+    #[ignore = "suite limits"]
     fn every_deadline_closes_its_connection_less_than_a_second_late() {
         let cases: [(fn(), Duration); 12] = [
             (a_silent_connection_is_closed, SHORT),

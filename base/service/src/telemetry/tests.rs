@@ -484,6 +484,7 @@ mod suite_limits {
     use super::*;
 
     #[test]
+    #[ignore = "suite limits"]
     fn an_endpoint_that_is_gone_costs_counted_records_and_no_waiting() {
         let begun = Instant::now();
         check_flood_is_dropped(testkit::reserve_address().unwrap());
@@ -491,6 +492,7 @@ mod suite_limits {
     }
 
     #[test]
+    #[ignore = "suite limits"]
     fn a_stop_without_an_endpoint_takes_less_than_a_second() {
         let begun = Instant::now();
         without_an_endpoint_and_self_logs_nothing_is_queued_and_the_end_is_immediate();

@@ -219,6 +219,7 @@ mod suite_proofs {
     use super::*;
 
     #[test]
+    #[ignore = "suite proofs"]
     fn no_flipped_bit_of_a_closed_log_loses_an_entry_in_silence() {
         println!("{} flips", flips().unwrap());
     }

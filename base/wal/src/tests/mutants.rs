@@ -24,6 +24,7 @@ macro_rules! mutants {
 
             $(
                 #[test]
+                #[ignore = "suite proofs"]
                 fn $name() {
                     check(Protection::$protection, $proof);
                 }

@@ -134,6 +134,7 @@ mod suite_proofs {
     use super::*;
 
     #[test]
+    #[ignore = "suite proofs"]
     fn what_was_acknowledged_survives_a_kill_at_every_call_and_a_power_cut_after_it() {
         println!("{} kills", kills().unwrap());
     }

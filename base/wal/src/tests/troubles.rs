@@ -107,11 +107,13 @@ mod suite_proofs {
     use super::*;
 
     #[test]
+    #[ignore = "suite proofs"]
     fn what_was_acknowledged_survives_every_call_going_wrong_in_every_way() {
         println!("{} troubles", troubles(&Fault::OF_CALLS).unwrap());
     }
 
     #[test]
+    #[ignore = "suite proofs"]
     fn what_was_acknowledged_survives_a_disk_that_fails_for_a_while() {
         println!("{} outages", outages().unwrap());
     }

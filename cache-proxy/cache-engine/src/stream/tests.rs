@@ -128,6 +128,7 @@ mod suite_proofs {
     use super::*;
 
     #[test]
+    #[ignore = "suite proofs"]
     fn a_dump_is_restored_within_its_measure_and_a_damaged_one_causes_no_panic() {
         for seed in 1..8 {
             let rng = &mut Rng::with_seed(seed);

@@ -121,6 +121,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn bodies_come_out_as_they_went_in_however_they_are_cut() {
         for coding in Coding::ALL {
             for plain in [vec![], b"x".to_vec(), noise(100_000), vec![b'a'; 300_000]] {
@@ -136,6 +137,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn several_members_and_frames_are_one_body() {
         for coding in [Coding::Gzip, Coding::Zstd] {
             let parts = [pack(coding, b"one "), pack(coding, b""), pack(coding, &noise(70_000)), pack(coding, b"end")];
@@ -147,6 +149,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn a_cut_body_is_invalid_wherever_it_is_cut() {
         for coding in [Coding::Gzip, Coding::Zstd] {
             let packed = pack(coding, &noise(200));
@@ -160,6 +163,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn a_flipped_bit_in_gzip_is_found_by_its_checksum_or_means_nothing() {
         let plain = noise(500);
         let packed = gzip(&plain);
@@ -180,6 +184,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn nothing_beyond_the_limit_comes_out() {
         let plain = vec![0u8; 10_000_000];
         for coding in [Coding::Gzip, Coding::Zstd] {

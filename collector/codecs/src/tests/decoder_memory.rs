@@ -55,6 +55,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn every_decoder_stays_within_its_reservation_for_many_shapes_and_sizes() {
         check_all(500, ENLARGED_BYTES);
         check_all(40, 3_000_000);

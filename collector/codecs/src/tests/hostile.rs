@@ -342,6 +342,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn millions_of_empty_attributes_are_refused_for_their_memory() {
         let record = nest(0x12, &[0x32, 0x00].repeat(1_000));
         let error = validate(&around(&record.repeat(10_000)), &build::wide_limits(), RECEIVED).unwrap_err();

@@ -323,6 +323,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn a_fault_of_young_data_stays_named_from_look_to_look() {
         let logs = logs(|_| None);
         for (fails, took) in [(true, 5), (false, 900)] {

@@ -42,6 +42,7 @@ mod suite_limits {
     use super::*;
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "suite limits"]
     async fn a_search_ends_soon_after_its_connection_and_gives_its_place_to_the_next() {
         let dir = tempfile::tempdir().unwrap();
         let mut config = config();

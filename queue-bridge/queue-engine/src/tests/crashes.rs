@@ -285,6 +285,7 @@ mod suite_proofs {
     use super::*;
 
     #[test]
+    #[ignore = "suite proofs"]
     fn a_power_cut_at_any_call_loses_nothing() {
         for unsynced in [UnsyncedFate::Lost, UnsyncedFate::Kept, UnsyncedFate::ByLot] {
             at_every_call(Fault::StopBefore, Some(unsynced));
@@ -293,6 +294,7 @@ mod suite_proofs {
     }
 
     #[test]
+    #[ignore = "suite proofs"]
     fn a_call_that_fails_once_loses_nothing_also_when_the_power_goes_afterwards() {
         for fault in
             [Fault::Eio, Fault::Enospc, Fault::ShortWrite, Fault::TornWrite, Fault::FlippedRead, Fault::LostSync]
@@ -302,6 +304,7 @@ mod suite_proofs {
     }
 
     #[test]
+    #[ignore = "suite proofs"]
     fn an_outage_of_the_disk_at_any_moment_loses_nothing_that_was_acknowledged_before_or_after() {
         for fault in [Fault::Eio, Fault::Enospc] {
             let begin = |disk: &FaultyDisk, call| disk.fail_from(call, fault);
@@ -310,6 +313,7 @@ mod suite_proofs {
     }
 
     #[test]
+    #[ignore = "suite proofs"]
     fn a_crash_while_changes_are_logged_again_loses_no_open_message() {
         let disk = FaultyDisk::new(5);
         let queue = Queue::open(&disk, settings()).unwrap();

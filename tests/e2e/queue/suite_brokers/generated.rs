@@ -13,6 +13,7 @@ use testkit::{DEADLINE, real_input_dir};
 use tests::environment::{repository, suite_command};
 
 #[test]
+#[ignore = "suite brokers"]
 fn a_generated_python_client_publishes_pulls_and_settles() {
     check("generated.py", |dir, url| {
         let programs = installed().join("venv/bin");
@@ -27,6 +28,7 @@ fn a_generated_python_client_publishes_pulls_and_settles() {
 }
 
 #[test]
+#[ignore = "suite brokers"]
 fn a_generated_typescript_client_publishes_pulls_and_settles() {
     check("generated.ts", |dir, url| {
         let modules = installed().join("node_modules");
@@ -44,6 +46,7 @@ fn a_generated_typescript_client_publishes_pulls_and_settles() {
 }
 
 #[test]
+#[ignore = "suite brokers"]
 fn the_consumer_of_the_guide_waits_for_the_queue_and_settles() {
     let guide = fs::read_to_string(repository().join("docs/queue.md")).unwrap();
     let program = guide.split_once("```python\n").unwrap().1.split_once("```").unwrap().0;

@@ -24,6 +24,7 @@ const ON_BOTH: &[Case] = cases![
 ];
 
 #[test]
+#[ignore = "suite brokers"]
 fn pika_and_spring_share_topics_on_rabbitmq() {
     let broker_cases: &[Case] = cases![
         a_routing_key_selects_native_queues_and_reaches_http_consumers,
@@ -36,6 +37,7 @@ fn pika_and_spring_share_topics_on_rabbitmq() {
 }
 
 #[test]
+#[ignore = "suite brokers"]
 fn confluent_kafka_and_spring_share_topics_on_kafka() {
     let broker_cases: &[Case] = cases![
         compressed_records_are_read,

@@ -21,6 +21,7 @@ const ON_BOTH: &[Case] = cases![
 ];
 
 #[test]
+#[ignore = "suite brokers"]
 fn policies_and_neighbours_on_rabbitmq_lose_nothing_unnoticed() {
     let cluster = Cluster::start(Backend::RabbitMq, 1);
     let policies = [
@@ -85,6 +86,7 @@ fn policies_and_neighbours_on_rabbitmq_lose_nothing_unnoticed() {
 }
 
 #[test]
+#[ignore = "suite brokers"]
 fn settings_and_neighbours_on_kafka_lose_nothing_unnoticed() {
     let cluster = Cluster::start(Backend::Kafka, 1);
     let own: &[Case] = cases![

@@ -7,6 +7,7 @@ use testkit::rabbitmq::RabbitMq;
 use testkit::{DEADLINE, eventually, reserve_address};
 
 #[test]
+#[ignore = "suite brokers"]
 fn an_outage_of_rabbitmq_is_reported_or_spooled() {
     let mut cluster = Cluster::start(Backend::RabbitMq, 1);
     a_silent_broker_confirms_nothing(&cluster);
@@ -16,6 +17,7 @@ fn an_outage_of_rabbitmq_is_reported_or_spooled() {
 }
 
 #[test]
+#[ignore = "suite brokers"]
 fn an_outage_of_kafka_is_reported_or_spooled() {
     let mut cluster = Cluster::start(Backend::Kafka, 1);
     a_silent_broker_confirms_nothing(&cluster);
@@ -138,6 +140,7 @@ fn queues_that_an_operator_deletes_are_created_again(cluster: &Cluster) {
 
 /// RabbitMQ refuses a message above its `max_message_size` by closing the channel, which fails the whole batch.
 #[test]
+#[ignore = "suite brokers"]
 fn a_message_that_closes_the_channel_is_refused_alone() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("rabbitmq.conf"), "max_message_size = 100000\n").unwrap();

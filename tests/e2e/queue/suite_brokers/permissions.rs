@@ -32,6 +32,7 @@ group.initial.rebalance.delay.ms=0
 "#;
 
 #[test]
+#[ignore = "suite brokers"]
 fn the_printed_permissions_suffice_on_rabbitmq() {
     let dir = tempfile::tempdir().unwrap();
     let broker = RabbitMq::start(dir.path()).unwrap();
@@ -50,6 +51,7 @@ fn the_printed_permissions_suffice_on_rabbitmq() {
 }
 
 #[test]
+#[ignore = "suite brokers"]
 fn the_printed_permissions_and_topics_suffice_on_kafka() {
     let dir = tempfile::tempdir().unwrap();
     let mut broker = Kafka::start(dir.path(), &KafkaPlan::default()).unwrap();

@@ -6,11 +6,13 @@ use serde_json::{Value, json};
 use testkit::reserve_address;
 
 #[test]
+#[ignore = "suite brokers"]
 fn replicas_on_rabbitmq_hold_nothing_of_their_own() {
     check(&Cluster::start(Backend::RabbitMq, 1));
 }
 
 #[test]
+#[ignore = "suite brokers"]
 fn replicas_on_kafka_hold_nothing_of_their_own() {
     check(&Cluster::start(Backend::Kafka, 1));
 }

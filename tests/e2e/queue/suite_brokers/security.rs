@@ -18,6 +18,7 @@ fn authority(dir: &std::path::Path) -> Authority {
 }
 
 #[test]
+#[ignore = "suite brokers"]
 fn rabbitmq_is_reached_over_tls() {
     let dir = tempfile::tempdir().unwrap();
     let authority = authority(dir.path());
@@ -36,6 +37,7 @@ fn rabbitmq_is_reached_over_tls() {
 }
 
 #[test]
+#[ignore = "suite brokers"]
 fn kafka_is_reached_over_tls_with_sasl() {
     let dir = tempfile::tempdir().unwrap();
     let authority = authority(dir.path());

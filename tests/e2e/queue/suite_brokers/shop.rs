@@ -8,11 +8,13 @@ use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 use testkit::{DEADLINE, eventually};
 
 #[test]
+#[ignore = "suite brokers"]
 fn the_shop_runs_on_rabbitmq() {
     check(&Cluster::start(Backend::RabbitMq, 1));
 }
 
 #[test]
+#[ignore = "suite brokers"]
 fn the_shop_runs_on_kafka() {
     check(&Cluster::start(Backend::Kafka, 1));
 }

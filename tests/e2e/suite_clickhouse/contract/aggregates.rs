@@ -159,6 +159,7 @@ fn run(snapshot: &Snapshot, query: &str) -> (PipelineResult, u64) {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn random_filters_and_pipes_agree_after_deletes_and_late_data() {
     let mut random = Rng::with_seed(series_seed("CLICKHOUSE_SEED", 1));
     let mut shards = Shards::start();
@@ -204,6 +205,7 @@ fn random_filters_and_pipes_agree_after_deletes_and_late_data() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn large_groups_samples_and_many_streams_fetch_few_rows() {
     let mut random = Rng::with_seed(series_seed("CLICKHOUSE_SEED", 1));
     let mut shards = Shards::start();
@@ -245,6 +247,7 @@ fn large_groups_samples_and_many_streams_fetch_few_rows() {
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn a_pipe_in_the_collector_fetches_only_the_columns_that_it_reads() {
     const RECORD_COUNT: u64 = 200;
     const LARGE_BYTES: u64 = 5_000;

@@ -99,6 +99,7 @@ fn assert_close(found: &CountResult, wanted: &CountResult, tolerance: f64, query
 }
 
 #[test]
+#[ignore = "suite clickhouse"]
 fn random_parsers_filters_and_functions_agree_with_the_embedded_store() {
     let mut random = Rng::with_seed(series_seed("CLICKHOUSE_SEED", 1));
     let mut shards = Shards::start();

@@ -397,6 +397,7 @@ mod suite_proofs {
     use super::*;
 
     #[test]
+    #[ignore = "suite proofs"]
     fn undo_is_charged_to_the_memory_of_keys_and_evicts_no_more_than_it_needs() {
         let mut table = Table::new(1 << 20);
         table.say(1, "set kept:t first");
@@ -413,6 +414,7 @@ mod suite_proofs {
     }
 
     #[test]
+    #[ignore = "suite proofs"]
     fn a_change_and_its_undo_are_as_small_in_a_large_value_as_in_a_small_one() {
         let cost = |elements: usize| {
             let mut table = table();

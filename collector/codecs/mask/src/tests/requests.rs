@@ -291,6 +291,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn no_changed_byte_breaks_the_promises_of_masking() {
         let bodies = [logs(CARD, &[&[1]]), spans(CARD), points(CARD, 2), series(&[("a", &[4, 2]), ("b", &[2, 3])])];
         for (form, body) in (0..).zip(bodies) {

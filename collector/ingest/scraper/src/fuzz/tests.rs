@@ -66,6 +66,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn enlarged_pages_never_hold_more_than_is_reserved() {
         for (round, seed) in (0..200).zip(seeds("exposition").iter().cycle()) {
             check(&seed.name, &decode_announced, &seed.bytes, round, ENLARGED_BYTES);

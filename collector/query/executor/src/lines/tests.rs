@@ -305,6 +305,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn a_costly_regular_expression_is_ended_within_one_line() {
         let long = "ab".repeat(100_000) + "-c";
         let attributes = vec![("v".into(), text(&long))];
@@ -330,6 +331,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn a_key_is_found_in_a_part_that_has_too_many_to_list() {
         let with_key = |number| Record { attributes: vec![(format!("id.{number}").into(), text("x"))], ..record("") };
         let snapshot = build_sealed_snapshot(&numbered((0..5_000).map(with_key).collect()));

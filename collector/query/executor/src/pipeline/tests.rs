@@ -523,6 +523,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn the_most_frequent_of_many_values_are_counted_by_several_workers() {
         let values: Vec<String> = (0..9_000).map(|number| format!("value {}", number * 7 % 3_001)).collect();
         let records: Vec<Record> = values.iter().map(|value| record_with(&[("id", text(value))])).collect();
@@ -540,6 +541,7 @@ mod suite_properties {
 
     /// Of the newest records each value comes again and again; all others have one of their own.
     #[test]
+    #[ignore = "suite properties"]
     fn a_result_about_many_more_values_than_memory_is_exact_for_the_newest_records_and_never_called_whole() {
         const VALUES: usize = 200_000;
         const OFTEN: usize = 5_000;

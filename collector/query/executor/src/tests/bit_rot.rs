@@ -276,6 +276,7 @@ mod suite_properties {
 
     /// Every byte of the part in turn.
     #[test]
+    #[ignore = "suite properties"]
     fn every_byte_of_a_small_part_may_change_and_no_result_is_wrong() {
         let whole = Whole::new(12, 7, Location::Head);
         let mut tallies = Vec::new();
@@ -299,6 +300,7 @@ mod suite_properties {
 
     /// Every byte of the manifest in turn that is not one of many zeroes.
     #[test]
+    #[ignore = "suite properties"]
     fn every_byte_of_a_small_manifest_may_change_and_no_result_is_wrong() {
         let whole = Whole::new(12, 7, Location::Head);
         let path = whole.file("manifest");
@@ -313,6 +315,7 @@ mod suite_properties {
 
     /// 1,000 bits by lot, of each kind of file, in larger ones.
     #[test]
+    #[ignore = "suite properties"]
     fn a_thousand_bits_of_each_file_may_change_and_no_result_is_wrong() {
         let whole = Whole::new(400, 100, Location::Part);
         let mut chance = Chance::new(11);

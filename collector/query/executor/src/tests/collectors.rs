@@ -481,6 +481,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn a_part_that_cannot_be_fetched_is_reported_and_never_counts_as_damaged() {
         let filter = search_lang::parse("timeout", NOW).unwrap();
         let mut failures = 0;

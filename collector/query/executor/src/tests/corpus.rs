@@ -53,6 +53,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn any_text_finds_what_the_reference_finds() {
         let dataset = Dataset::new(Arc::new(FaultyDisk::new(0)), &to_log_batch);
         for target in ["query", "search_lang"] {

@@ -185,6 +185,7 @@ mod suite_limits {
     use super::*;
 
     #[test]
+    #[ignore = "suite limits"]
     fn the_deepest_filter_fits_the_stack() {
         let ask = || {
             search(&snapshot_of_count(3), &search_request(nested(FILTER_DEPTH_MAX)), &unlimited_guard())
@@ -202,6 +203,7 @@ mod suite_properties {
 
     /// What the index tells takes memory too: without it the texts are read, and the result is the same or says why not.
     #[test]
+    #[ignore = "suite properties"]
     fn a_search_of_a_part_is_exact_with_however_little_memory() {
         let bodies =
             ["disk full", "disk 5 full", "user 7 left", "disk gone", "the end", "fully", "full", "no", "full 3"];
@@ -237,6 +239,7 @@ mod suite_properties {
     /// Whatever is open when memory ends is closed, and what needed the memory is tried again. So every amount between one row
     /// group beside the result and room for everything gives the whole result.
     #[test]
+    #[ignore = "suite properties"]
     fn a_search_needs_the_memory_of_its_result_and_of_one_row_group() {
         const PARTS: i64 = 6;
         let snapshot = snapshot_of_parts_by_turns(PARTS);
@@ -262,6 +265,7 @@ mod suite_properties {
 
     /// Pipes keep open the row groups that their rows come from, and close those that they have finished reading.
     #[test]
+    #[ignore = "suite properties"]
     fn pipes_need_the_memory_of_their_rows_and_of_the_row_groups_with_them() {
         const PARTS: i64 = 6;
         let snapshot = snapshot_of_parts_by_turns(PARTS);

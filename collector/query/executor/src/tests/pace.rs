@@ -33,6 +33,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn long_texts_are_looked_up_from_wherever_they_are() {
         let long = "é".repeat(100_000);
         let records = |make: &dyn Fn(&str) -> Record| vec![make(&long); 20];
@@ -58,6 +59,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn streams_are_looked_up_from() {
         let mut records = vec![record("x"); 8];
         for (index, record) in records.iter_mut().enumerate() {

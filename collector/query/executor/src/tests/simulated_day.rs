@@ -206,6 +206,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn a_day_of_20_tenants_answers_as_the_reference_does_and_stays_in_few_files() {
         let mut day = Day::new();
         for step in 0..STEPS {

@@ -79,6 +79,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn each_character_is_composed_as_another_implementation_does_it() {
         for character in '\0'..=char::MAX {
             for text in [format!("{character}"), format!("e{character}\u{301}"), format!("\u{1100}{character}\u{327}")]

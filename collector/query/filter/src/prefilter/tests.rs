@@ -119,6 +119,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn only_the_lookalikes_fold_to_ascii() {
         for (character, folded) in all_characters().filter(|(character, _)| !character.is_ascii()) {
             let ascii: Vec<u8> = folded.bytes().filter(u8::is_ascii).collect();
@@ -129,6 +130,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn only_jamo_become_hangul_syllables() {
         let is_syllable = |character: char| matches!(character, '가'..='힣');
         for (character, folded) in all_characters() {

@@ -62,6 +62,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn many_pieces_in_a_long_text_of_the_same_character_take_no_time() {
         let pieces = "aaaaaaaaaaaaaaaba".chars().map(|piece| piece.to_string().into()).collect();
         let matcher = WildcardMatcher::new(&Wildcard { pieces, is_open_start: true, is_open_end: false });

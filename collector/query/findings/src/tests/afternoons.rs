@@ -248,6 +248,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn each_fault_is_one_incident_with_its_suspect_cause_start_and_figures() {
         for seed in 1..=u64::from(testkit::random_cases::cases(6).cases) {
             check(&draw_plan(seed, 5), seed);
@@ -255,6 +256,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn a_fault_that_follows_within_seconds_is_not_taken_for_an_effect() {
         for (first, second) in [
             (Trouble::HeapLeaks, Trouble::PoolExhausted),
@@ -277,6 +279,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn every_kind_of_fault_is_told_in_one_afternoon() {
         let troubles = [
             Trouble::Throws { route: 2, percent: 25, exception: 0, is_release: false },

@@ -73,6 +73,7 @@ mod suite_properties {
 
     /// After 75 minutes, the first cell moves on with every minute. The head grows to runs of both lengths.
     #[test]
+    #[ignore = "suite properties"]
     fn findings_are_the_same_with_a_cache_while_their_cells_move() {
         for (seed, per_minute, bytes) in [(1, 900, 64 << 20), (2, 200, 1 << 20), (3, 3_000, 64 << 20)] {
             let mut chance = Chance::new(seed);
@@ -104,6 +105,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn pages_share_a_result_until_it_is_old_or_older_records_arrive() {
         let mut chance = Chance::new(1);
         let mut tenant = LiveTenant::new();

@@ -125,6 +125,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn each_of_500_failing_services_opens_an_incident_with_its_own_exception() {
         let scene = fleet(500, |number, record| Some(with(failed(record), "error.type", &format!("Error{number}"))));
         let mut tracked = Vec::new();
@@ -138,6 +139,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn every_service_that_logs_a_new_error_opens_an_incident() {
         let error = |record: Record| {
             let body = Value::Str("the disk is full".into());

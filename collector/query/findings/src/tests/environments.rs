@@ -187,6 +187,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn summaries_give_each_environment_the_figures_of_its_own_records() {
         let of_number = |number: i64| {
             let records = [

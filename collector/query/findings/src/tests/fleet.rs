@@ -11,6 +11,7 @@ mod suite_properties {
     use testkit::faulty_disk::FaultyDisk;
 
     #[test]
+    #[ignore = "suite properties"]
     fn findings_from_summaries_have_the_figures_of_those_from_spans() {
         let fleet = Fleet::new(5, 1_200);
         let logs = RecordStore::new(Signal::Logs).snapshot(TENANT);

@@ -270,12 +270,14 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn a_closed_incident_opens_again_when_it_becomes_critical_or_gets_worse_after_hours() {
         check_worsening(40, 5, 42);
         check_worsening(2, 1, 130);
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn a_filling_disk_that_a_person_has_accepted_opens_its_incident_again_when_it_is_full() {
         use query_testkit::cluster::{Cluster, Recorder};
         let cluster = |second: i64| {
@@ -292,6 +294,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn a_modest_rise_does_not_flap() {
         for seed in 1..=2 {
             let mut chance = testkit::faulty_disk::Chance::new(seed);
@@ -307,6 +310,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn trouble_that_comes_back_is_the_same_incident_and_then_needs_a_longer_calm() {
         let scene = api(70, |second| Some([30..33, 45..48].iter().any(|minutes| minutes.contains(&(second / 60)))));
         let mut tracked = Vec::new();
@@ -321,6 +325,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn a_fault_that_turns_out_to_be_that_of_one_statement_stays_one_incident() {
         let scene = Scene::new(ENDS, |second| {
             let took = if second >= BEGINS { 300 } else { 3 };

@@ -125,6 +125,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn a_kill_at_the_memory_limit_is_the_cause_of_its_services_failures_and_keeps_their_incident_open() {
         // The service has another name than its workload, and its requests fail only for the first minutes.
         let requests =
@@ -157,6 +158,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn a_lost_node_is_one_incident_with_its_workloads_and_its_targets_and_needs_no_spans() {
         let is_lost = |second: i64| (0..540).contains(&second);
         // Kubernetes notices the loss after 45 seconds.
@@ -184,6 +186,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn an_incident_that_outlasts_its_lost_node_names_what_is_still_wrong() {
         let cluster = shop(|cluster, second| cluster.node("node-3").is_ready = !(45..300).contains(&second));
         let labels = [("job", "node-exporter"), ("node", "node-3"), ("instance", "10.0.0.3:9100")];
@@ -203,6 +206,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn the_targets_of_a_drained_node_are_not_missed_when_it_is_shut_down() {
         let cluster = shop(|cluster, second| {
             for pod in cluster.pods.iter_mut().filter(|pod| pod.node == "node-3" && pod.owner != "agent") {

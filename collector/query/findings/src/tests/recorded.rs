@@ -159,6 +159,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn failures_without_a_status_are_found_at_their_service() {
         scene("spring-handler", "fault").check("web: 100% errors in http get /orders/{id}");
         scene("bullmq-throws", "fault")
@@ -169,6 +170,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn a_worker_that_stops_is_found() {
         without_worker("celery").check("worker: no messages from celery handled; 100 sent to it");
         without_worker("bullmq-throws").check("worker: no messages from receipts handled; 100 sent to it");
@@ -176,6 +178,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn a_worker_that_is_late_is_found_unless_the_delay_was_asked_for() {
         for seconds in [4, 60] {
             let scene = with_late_worker("celery", seconds);
@@ -186,6 +189,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn a_failure_is_followed_through_layers_without_a_status() {
         for fault in ["fault", "down"] {
             let scene = scene("express-pg", fault);
@@ -195,6 +199,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn a_call_with_several_spans_counts_once() {
         let failing = scene("sqlalchemy", "fault");
         failing.check("web: 100% errors in calls to postgresql/shop");
@@ -206,6 +211,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn the_names_and_the_exceptions_of_the_java_preview_are_understood() {
         let mut failing = scene("java-preview", "fault");
         let exception = read("java-preview/fault.logs");

@@ -211,6 +211,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn no_row_group_is_read_for_counts_after_a_seal_or_a_merge() {
         let (store, in_memory) = hour(&FaultyDisk::new(1));
         for state in ["sealed", "merged"] {
@@ -227,6 +228,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn a_damaged_summary_is_reported_and_rebuilt_and_no_result_is_wrong() {
         let whole = FaultyDisk::new(1);
         let sent = SentRequest {
@@ -264,6 +266,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn the_samples_of_a_rare_message_are_found_without_searching_all_records() {
         const RECORDS: i64 = 330_000;
         let of = |service: &str| {
@@ -291,6 +294,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn findings_name_releases_and_new_errors_from_summaries_by_the_labels_of_services() {
         let (store, in_memory) = hour(&FaultyDisk::new(1));
         // Two hours make cells of a minute.

@@ -153,6 +153,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn no_value_is_blamed_for_what_it_always_did_or_for_chance() {
         for seed in 0..12 {
             let scenario = |request: &mut Request| {
@@ -182,6 +183,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn a_small_tenant_that_gets_slow_is_found_at_the_request_that_names_it() {
         for (seed, minutes) in [(1, 60), (2, 20), (3, 20)] {
             let spans = fleet(seed, minutes, slow_from(minutes / 2, &["coral"]));
@@ -199,6 +201,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn bursts_are_one_fault_that_goes_on_between_them_and_names_the_release_before_the_first() {
         for (seed, minutes, bursts) in [(11, 60, 6), (12, 25, 2)] {
             let fault = check_first(&fleet(seed, minutes, restarts(60)), "failure:billing:from:gateway");
@@ -207,6 +210,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn an_order_that_keeps_failing_is_not_blamed_on_its_tenant() {
         for (seed, minutes) in [(9, 60), (10, 20)] {
             let scenario = |request: &mut Request| {
@@ -221,6 +225,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn one_pod_that_fails_is_found_and_the_status_of_its_results_is_not_blamed() {
         let scenario =
             |request: &mut Request| request.fails |= request.at > 20 * MINUTE && request.pod == 7 && request.lot < 60;
@@ -228,6 +233,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn a_slow_canary_is_found_by_its_version_and_has_no_past() {
         let scenario = |request: &mut Request| {
             if request.at > 20 * MINUTE && request.lot < 3 {
@@ -241,6 +247,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn two_tenants_are_two_findings_and_one_that_was_always_slow_is_none() {
         let always = slow_from(0, &["ember"]);
         let since = slow_from(30, &["coral", "fjord"]);
@@ -255,16 +262,19 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn what_slows_most_of_the_work_is_no_fault_of_a_value() {
         check_first(&fleet(5, 30, slow_from(20, &["acme", "dune"])), "delay:billing:to:postgresql");
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn a_larger_tenant_is_named_instead_of_the_whole_operation() {
         check_first(&fleet(4, 30, slow_from(20, &["hanul"])), "delay:billing:tenant.id=hanul");
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn bursts_are_over_when_the_next_one_is_overdue() {
         let faults = find_faults(&fleet(13, 50, restarts(30)));
         let [fault] = faults.as_slice() else { panic!("{faults:#?}") };

@@ -165,6 +165,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn what_was_deleted_is_in_no_pattern_value_field_or_neighbourhood() {
         let records = records_of_all_kinds();
         for sealed in 0..=3 {

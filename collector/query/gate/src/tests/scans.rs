@@ -183,6 +183,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn every_query_gives_the_right_result_or_reports_damage() {
         let whole = disk_with_part();
         let file = whole.paths().into_iter().find(|path| path.ends_with("records.parquet")).unwrap();

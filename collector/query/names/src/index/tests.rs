@@ -297,6 +297,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn at_the_limit_of_a_kind_the_oldest_names_make_way_and_the_result_says_so() {
         let store = store_with_parts();
         let mut names = new_names();

@@ -282,6 +282,7 @@ mod suite_limits {
     use crate::tests::on_query_stack;
 
     #[test]
+    #[ignore = "suite limits"]
     fn deep_queries_end_at_a_limit_and_not_at_the_end_of_the_stack() {
         on_query_stack(|| {
             refused(&"(".repeat(100), "1:65: parse error: brackets are nested more than 64 levels deep");

@@ -314,6 +314,7 @@ mod suite_promql {
     }
 
     #[test]
+    #[ignore = "suite promql"]
     fn the_scripts_of_prometheus_pass_as_documented() {
         let folder = PathBuf::from(std::env::var_os("OUTRIGGER_PROMQL_SCRIPTS").unwrap_or_default());
         let missing = format!("no test scripts of Prometheus in {}; run `cargo xtask test promql`", folder.display());

@@ -176,6 +176,7 @@ mod suite_limits {
     use crate::tests::on_query_stack;
 
     #[test]
+    #[ignore = "suite limits"]
     fn the_deepest_queries_have_results() {
         on_query_stack(|| {
             let sum = vec!["1"; 240].join(" + ");

@@ -170,6 +170,7 @@ mod suite_proofs {
     use super::*;
 
     #[test]
+    #[ignore = "suite proofs"]
     fn no_fault_brings_back_a_deleted_sample_or_takes_a_later_one() {
         check_every_fault(&Workload, 0);
     }

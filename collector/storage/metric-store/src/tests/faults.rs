@@ -111,11 +111,13 @@ mod suite_proofs {
     use super::*;
 
     #[test]
+    #[ignore = "suite proofs"]
     fn no_fault_at_any_call_loses_or_alters_a_sample() {
         check_every_fault(&Workload(workload()), 0);
     }
 
     #[test]
+    #[ignore = "suite proofs"]
     fn a_flipped_bit_is_damage_and_never_another_result() {
         let disk = FaultyDisk::new(3);
         let (_, requests) = run(&disk, &workload());

@@ -106,6 +106,7 @@ mod suite_proofs {
 
     /// One series of the largest histograms, several times as large as a slice once it is unpacked.
     #[test]
+    #[ignore = "suite proofs"]
     fn large_histograms_are_sealed_and_merged_in_slices_and_a_query_ends_at_its_limit() {
         const EACH: i32 = 300;
         let dir = tempfile::tempdir().unwrap();

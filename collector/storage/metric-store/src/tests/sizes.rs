@@ -89,6 +89,7 @@ mod suite_proofs {
     use super::*;
 
     #[test]
+    #[ignore = "suite proofs"]
     fn a_native_histogram_takes_at_most_35_percent_of_its_classic_buckets() {
         for requests in [15, 150] {
             let all: Vec<Vec<Interval>> = (0..SERIES).map(|seed| intervals(seed, requests)).collect();

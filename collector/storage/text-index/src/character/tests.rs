@@ -47,6 +47,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn no_character_changes_its_kind_when_it_is_folded_or_composed() {
         for character in all_characters() {
             let kind = character_kind(character);

@@ -122,6 +122,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn what_is_settled_stays_settled_when_it_is_composed() {
         for character in (0..=0x10_ffff).filter_map(char::from_u32).filter(|character| character.nfc().eq([*character]))
         {

@@ -61,6 +61,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn each_flipped_bit_is_found_and_any_bytes_are_survived() {
         let bytes = WordSet::pack(&keys(0..300), 80, usize::MAX).unwrap();
         for bit in 0..bytes.len() * 8 {
@@ -80,6 +81,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn a_set_that_would_be_too_large_is_not_made() {
         assert!(WordSet::pack(&keys(0..700_000), VALUE_WORD_ODDS, WORD_SET_BYTES_MAX).is_some());
         assert!(WordSet::pack(&keys(0..900_000), VALUE_WORD_ODDS, WORD_SET_BYTES_MAX).is_none());

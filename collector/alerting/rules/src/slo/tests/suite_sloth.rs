@@ -48,6 +48,7 @@ fn compare(slo: &Slo, file_of_sloth: &str, traffic: &Traffic, store: &TestStore)
 }
 
 #[test]
+#[ignore = "suite sloth"]
 fn availability_ratios_and_alerts_equal_those_of_sloth_and_the_budget_is_weighted() {
     let store = TestStore::new(MINUTE_MS);
     let traffic = Traffic::new(1, HOURS, 0.8);
@@ -59,6 +60,7 @@ fn availability_ratios_and_alerts_equal_those_of_sloth_and_the_budget_is_weighte
 }
 
 #[test]
+#[ignore = "suite sloth"]
 fn latency_ratios_and_alerts_equal_those_of_sloth_and_so_does_the_budget_of_steady_traffic() {
     let store = TestStore::new(MINUTE_MS);
     let traffic = Traffic::new(2, HOURS, 0.0);

@@ -174,6 +174,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn a_piece_with_too_many_peers_is_read_and_the_others_are_not() {
         let call = with_kind(SpanKind::Client, span("shop", "GET", (1, 2, 1), START, 5));
         let of_host = |number: usize| with(call.clone(), "server.address", &format!("{number:0>300}"));
@@ -188,6 +189,7 @@ mod suite_properties {
     }
 
     #[test]
+    #[ignore = "suite properties"]
     fn counts_stay_exact_when_any_byte_of_an_index_is_damaged() {
         let fleet = Fleet::new(4, 60);
         let disk = FaultyDisk::new(1);

@@ -95,6 +95,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn of_200_names_with_one_letter_wrong_190_are_among_the_first_five() {
         let english = crowd(&AREAS, &THINGS, &ACTIONS, ["_", "-", ".", "/"]);
         let korean = crowd(&KOREAN_AREAS, &KOREAN_THINGS, &KOREAN_ACTIONS, [" ", "", "-", " "]);

@@ -292,6 +292,7 @@ mod suite_proofs {
     use super::*;
 
     #[test]
+    #[ignore = "suite proofs"]
     fn a_flipped_bit_anywhere_is_found_by_a_check() {
         let disk = Arc::new(FaultyDisk::new(1));
         let samples: Vec<Sample> = (0..10)

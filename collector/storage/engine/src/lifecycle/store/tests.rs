@@ -332,11 +332,13 @@ mod suite_proofs {
     use super::*;
 
     #[test]
+    #[ignore = "suite proofs"]
     fn no_fault_at_any_call_loses_or_doubles_a_record() {
         check_every_fault(&Workload(workload()), 0);
     }
 
     #[test]
+    #[ignore = "suite proofs"]
     fn no_fault_at_any_call_of_a_merge_loses_or_doubles_a_record() {
         let before_merge = FaultyDisk::new(1);
         Workload(merging_workload()[..4].to_vec()).run(&before_merge);

@@ -80,31 +80,37 @@ mod suite_proofs {
     use super::*;
 
     #[test]
+    #[ignore = "suite proofs"]
     fn typical_records_in_time_order_take_about_what_is_reserved() {
         check(Workload { ids: 1, attributes: 6, keys: 0, is_overlapping: false });
     }
 
     #[test]
+    #[ignore = "suite proofs"]
     fn short_records_of_one_time_take_about_what_is_reserved() {
         check(Workload { ids: 0, attributes: 0, keys: 0, is_overlapping: true });
     }
 
     #[test]
+    #[ignore = "suite proofs"]
     fn json_lines_with_the_same_keys_take_about_what_is_reserved() {
         check(Workload { ids: 1, attributes: 0, keys: 8, is_overlapping: true });
     }
 
     #[test]
+    #[ignore = "suite proofs"]
     fn json_lines_with_sparse_columns_take_about_what_is_reserved() {
         check(Workload { ids: 1, attributes: 0, keys: 120, is_overlapping: true });
     }
 
     #[test]
+    #[ignore = "suite proofs"]
     fn json_lines_with_a_million_keys_take_about_what_is_reserved() {
         check(Workload { ids: 1, attributes: 0, keys: 1_000_000, is_overlapping: true });
     }
 
     #[test]
+    #[ignore = "suite proofs"]
     fn records_full_of_ids_take_about_what_is_reserved() {
         check(Workload { ids: 40, attributes: 3, keys: 0, is_overlapping: true });
     }

@@ -19,6 +19,7 @@ mod suite_properties {
     use super::*;
 
     #[test]
+    #[ignore = "suite properties"]
     fn the_lookalikes_are_all_characters_that_fold_to_ascii_and_all_white_space() {
         for character in ('\u{80}'..=char::MAX).filter(|character| !character.is_whitespace()) {
             let mut buffer = [0; 4];

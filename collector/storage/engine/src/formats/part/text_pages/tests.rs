@@ -120,6 +120,7 @@ mod suite_proofs {
 
     /// A page of long messages ends before it has its number of records.
     #[test]
+    #[ignore = "suite proofs"]
     fn a_message_behind_long_ones_is_found() {
         let long = |number: usize| format!("{number} {}", "long ".repeat(4_000));
         let texts = (0..5_120).map(|number| if number < 1_024 { long(number) } else { format!("short {number}") });

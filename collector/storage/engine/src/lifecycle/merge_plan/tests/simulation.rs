@@ -193,6 +193,7 @@ mod suite_proofs {
     use super::*;
 
     #[test]
+    #[ignore = "suite proofs"]
     fn days_of_20_tenants_stay_in_few_parts_and_are_rewritten_a_logarithmic_number_of_times() {
         for days in [1, 4] {
             let outcome = simulate(days, usize::MAX);
@@ -206,6 +207,7 @@ mod suite_proofs {
 
     /// Merging that falls behind at noon catches up.
     #[test]
+    #[ignore = "suite proofs"]
     fn with_few_merges_after_each_seal_the_parts_stay_bounded_too() {
         let outcome = simulate(4, 8);
         println!("few merges: {}", told(&outcome));

@@ -101,6 +101,7 @@ mod suite_proofs {
     use super::*;
 
     #[test]
+    #[ignore = "suite proofs"]
     fn a_copy_is_durable_when_it_is_reported_and_never_looks_whole_before() {
         let calls = {
             let disk = Arc::new(FaultyDisk::new(1));

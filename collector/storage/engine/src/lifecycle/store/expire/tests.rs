@@ -132,6 +132,7 @@ mod suite_proofs {
     use super::*;
 
     #[test]
+    #[ignore = "suite proofs"]
     fn while_a_commit_is_in_doubt_nothing_is_removed_that_either_outcome_needs() {
         let (first, last) = {
             let (disk, store) = prepared();
@@ -159,6 +160,7 @@ mod suite_proofs {
     }
 
     #[test]
+    #[ignore = "suite proofs"]
     fn no_fault_at_any_call_brings_a_part_back_or_takes_another_with_it() {
         let (first, calls) = {
             let (disk, store) = prepared();

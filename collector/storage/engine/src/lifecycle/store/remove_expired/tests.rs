@@ -186,11 +186,13 @@ mod suite_proofs {
     use super::*;
 
     #[test]
+    #[ignore = "suite proofs"]
     fn records_with_a_longer_retention_are_rewritten_once_for_each_shorter_one() {
         assert_eq!(follow(rules(), SERVICES.map(|(_, keep)| keep)), [1_744, 1_258, 778]);
     }
 
     #[test]
+    #[ignore = "suite proofs"]
     fn a_split_survives_every_fault_of_the_disk() {
         let disk = FaultyDisk::new(1);
         fill(&open(&disk, rules()).unwrap(), &Split::TIMES);
@@ -198,6 +200,7 @@ mod suite_proofs {
     }
 
     #[test]
+    #[ignore = "suite proofs"]
     fn under_the_default_retention_each_record_leaves_within_the_hour_and_is_rewritten_less_than_twice() {
         // docs/decisions/0018 quotes these figures.
         assert_eq!(follow(RetentionRules::uniform(days(30)), [30; 3]), [2_364]);

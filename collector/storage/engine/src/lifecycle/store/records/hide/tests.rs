@@ -347,6 +347,7 @@ mod suite_proofs {
     use super::*;
 
     #[test]
+    #[ignore = "suite proofs"]
     fn no_fault_at_any_call_of_a_delete_or_a_removal_shows_or_loses_a_record() {
         let calls = {
             let disk = Arc::new(FaultyDisk::new(1));
@@ -404,6 +405,7 @@ mod suite_proofs {
     }
 
     #[test]
+    #[ignore = "suite proofs"]
     fn too_many_are_refused_before_anything_is_written() {
         let disk = Arc::new(FaultyDisk::new(1));
         let store = open(&disk).unwrap();

@@ -125,6 +125,7 @@ mod suite_proofs {
     use super::*;
 
     #[test]
+    #[ignore = "suite proofs"]
     fn no_fault_at_any_call_of_a_rebuild_loses_or_doubles_a_record() {
         let prepare = |seed| {
             let disk = Arc::new(FaultyDisk::new(seed));
