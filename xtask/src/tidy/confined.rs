@@ -17,7 +17,7 @@ enum AllowedIn {
 
 /// Outside crates by the prefix of their name, and where each is allowed.
 const CONFINED: &[(&str, AllowedIn)] = &[
-    ("tantivy", AllowedIn::Crates(&["text-index"])),
+    ("tantivy", AllowedIn::Crates(&["names"])),
     ("reqwest", AllowedIn::Crates(&["service"])),
     ("kube", AllowedIn::Crates(&["discovery"])),
     ("k8s-openapi", AllowedIn::Crates(&["discovery"])),

@@ -22,6 +22,7 @@ pub use metrics::MetricSources;
 pub use name::{Name, NameKind};
 
 use crate::limits::{INDEX_BUILD_STEP, INDEX_PAUSE_MAX, NAMES_CATCH_UP_TIME};
+use crate::name_index::{NameIndex, NameIndexBuilder, NameIndexError};
 use basics::{Clock, ErrorClass, MemoryBudget};
 use catalog::{Catalog, Source, SourceId, Totals};
 use executor::{CutShort, QueryError, QueryGuard};
@@ -32,7 +33,6 @@ use std::cmp::Reverse;
 use std::collections::HashSet;
 use std::ops::Range;
 use std::sync::Arc;
-use text_index::{NameIndex, NameIndexBuilder, NameIndexError};
 use throttle::Throttle;
 
 /// See the module.

@@ -34,6 +34,17 @@ pub(crate) const NAME_ENTRY_BYTES: u64 = 256;
 /// The memory of a batch or part in the catalog, besides its names.
 pub(crate) const SOURCE_BYTES: u64 = 512;
 
+/// The letters of a name or query beyond this many bytes are ignored; they would only make the automata larger.
+pub(crate) const NAME_KEY_BYTES_MAX: usize = 128;
+/// The same for the description of a name.
+pub(crate) const DESCRIPTION_KEY_BYTES_MAX: usize = 512;
+/// Further words of a query for names are ignored.
+pub(crate) const NAME_QUERY_WORDS_MAX: usize = 12;
+/// Sizes the first table of tantivy's writer, which grows from there.
+pub(crate) const NAME_WRITER_BYTES: usize = 256 << 10;
+/// A longer text of a query may have only one typing error: the automaton for two would take up to 100 ms to build.
+pub(crate) const TWO_TYPOS_LETTERS_MAX: usize = 24;
+
 /// A search starts reading no further batch or part after this time, and says that the index is incomplete.
 pub(crate) const NAMES_CATCH_UP_TIME: Duration = Duration::from_millis(300);
 /// Listing the history of metrics is given up after this time; the names of the last listing stay.

@@ -34,7 +34,7 @@ pub(crate) fn fold_into(text: &str, out: &mut String) {
 }
 
 /// Simple case folding (one character to one) of the Unicode Character Database's CaseFolding.txt.
-pub(crate) fn fold_character(character: char) -> char {
+pub fn fold_character(character: char) -> char {
     match character {
         '\0'..='\u{7f}' => character.to_ascii_lowercase(),
         '\u{2010}'..='\u{2027}' | '\u{3000}'..='\u{a63f}' | '가'..='힣' => character,

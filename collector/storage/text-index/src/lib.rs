@@ -18,9 +18,6 @@
 //! ([`WordSet`]), their letters in a small bitmap ([`LetterTrigrams`]), and for each shape of a part what its variables
 //! have in common ([`ShapeForms`]). [`ShapeMatcher`] is the rule that brings all of it together.
 //!
-//! [`NameIndex`] is independent: it finds the names of services, metrics and the like in spite of typing errors, and
-//! has its own rules for words.
-//!
 //! No record, field or query syntax is known here, and any text and any needle are valid. Stored forms are read from
 //! bytes that the caller holds, and are laid out in docs/formats/shape-index.md.
 //!
@@ -36,8 +33,6 @@ mod joined_shapes;
 mod letter_trigrams;
 pub mod limits;
 mod matcher;
-mod name_index;
-mod name_key;
 mod plain_text;
 mod readings;
 mod shape_forms;
@@ -56,11 +51,10 @@ mod words;
 pub use character::{CharacterKind, character_kind};
 pub use compose::{compose, part_kept_by_folding};
 pub use error::StoredError;
-pub use fold::fold;
+pub use fold::{fold, fold_character};
 pub use joined_shapes::{JOINING_BYTES_PER_BYTE, JoinedShapes, join_shapes};
 pub use letter_trigrams::{LetterTrigrams, required_trigrams};
 pub use matcher::{Matcher, Needle};
-pub use name_index::{NameIndex, NameIndexBuilder, NameIndexError, NameMatch};
 pub use readings::{any_reading, has_escapes};
 pub use shape_forms::ShapeForms;
 pub use shape_index::{ShapeIndex, ShapeList, ShapeResult};

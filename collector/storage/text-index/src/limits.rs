@@ -62,14 +62,3 @@ pub(crate) const WORD_BLOCK_BYTES: usize = 16 << 10;
 pub(crate) const WORD_BLOCKS_MAX: usize = 4_096;
 /// Largest block of words. Only crafted words fill one so far; the part then has no index of words.
 pub(crate) const WORD_BLOCK_BYTES_MAX: usize = 8 << 20;
-
-/// The letters of a name or query beyond this many bytes are ignored; they would only make the automata larger.
-pub(crate) const NAME_KEY_BYTES_MAX: usize = 128;
-/// The same for the description of a name.
-pub(crate) const DESCRIPTION_KEY_BYTES_MAX: usize = 512;
-/// Further words of a query for names are ignored.
-pub(crate) const NAME_QUERY_WORDS_MAX: usize = 12;
-/// Sizes the first table of tantivy's writer, which grows from there.
-pub(crate) const NAME_WRITER_BYTES: usize = 256 << 10;
-/// A longer text of a query may have only one typing error: the automaton for two would take up to 100 ms to build.
-pub(crate) const TWO_TYPOS_LETTERS_MAX: usize = 24;

@@ -7,9 +7,8 @@
 //!
 //! Start at [`NameKey::new`].
 
-use crate::character::{CharacterKind, character_kind};
-use crate::fold::fold_character;
 use std::ops::Range;
+use text_index::{CharacterKind, character_kind, fold_character};
 use unicode_normalization::UnicodeNormalization;
 use unicode_normalization::char::decompose_compatible;
 

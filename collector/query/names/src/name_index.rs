@@ -81,14 +81,14 @@ impl NameIndexError {
 }
 
 /// Collects the names of a [`NameIndex`].
-pub struct NameIndexBuilder {
+pub(crate) struct NameIndexBuilder {
     writer: SingleSegmentIndexWriter,
     directory: RamDirectory,
     keys: Keys,
 }
 
 /// See the module.
-pub struct NameIndex {
+pub(crate) struct NameIndex {
     /// `None` without any name.
     reader: Option<SegmentReader>,
     keys: Keys,
@@ -97,16 +97,16 @@ pub struct NameIndex {
 
 /// A name that matches a query.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct NameMatch {
+pub(crate) struct NameMatch {
     /// The name's number.
-    pub number: usize,
+    pub(crate) number: usize,
     /// Lower is better: 0 for the whole name, 20 for its beginning, from 26 for its words, far more with typing errors.
-    pub cost: u16,
+    pub(crate) cost: u16,
 }
 
 impl NameMatch {
     /// True when the query matches only if it has a typing error.
-    pub fn has_typo(&self) -> bool {
+    pub(crate) fn has_typo(&self) -> bool {
         self.cost >= TYPO_COST
     }
 }
@@ -121,7 +121,7 @@ struct Keys {
 
 impl NameIndexBuilder {
     /// Starts an empty index.
-    pub fn new() -> Result<NameIndexBuilder, NameIndexError> {
+    pub(crate) fn new() -> Result<NameIndexBuilder, NameIndexError> {
         let indexing = TextFieldIndexing::default()
             .set_tokenizer("whitespace")
             .set_fieldnorms(false)
@@ -139,7 +139,7 @@ impl NameIndexBuilder {
     }
 
     /// Adds a name. Only the beginning of a very long name or description is indexed.
-    pub fn add(&mut self, name: &str, description: &str) -> Result<(), NameIndexError> {
+    pub(crate) fn add(&mut self, name: &str, description: &str) -> Result<(), NameIndexError> {
         let key = NameKey::new(name, NAME_KEY_BYTES_MAX);
         let mut document = TantivyDocument::default();
         document.add_text(WHOLE, &key.letters);
@@ -153,12 +153,12 @@ impl NameIndexBuilder {
     }
 
     /// The memory that it holds now.
-    pub fn memory_bytes(&self) -> u64 {
+    pub(crate) fn memory_bytes(&self) -> u64 {
         (self.writer.mem_usage() + self.keys.memory_bytes()) as u64
     }
 
     /// Writes the segment.
-    pub fn finish(mut self) -> Result<NameIndex, NameIndexError> {
+    pub(crate) fn finish(mut self) -> Result<NameIndex, NameIndexError> {
         let segments = self.writer.finalize()?.searchable_segments()?;
         let reader = match segments.first() {
             Some(segment) if !self.keys.ends.is_empty() => Some(SegmentReader::open(segment)?),
@@ -171,7 +171,7 @@ impl NameIndexBuilder {
 
 impl NameIndex {
     /// The memory that it holds.
-    pub fn memory_bytes(&self) -> u64 {
+    pub(crate) fn memory_bytes(&self) -> u64 {
         (self.segment_bytes + self.keys.memory_bytes()) as u64
     }
 
@@ -179,7 +179,7 @@ impl NameIndex {
     /// matches every name. A query that matches nothing is tried in the other keyboard layout: `rufwp` finds `결제`.
     ///
     /// `may_continue` is called every few milliseconds. After it has returned false, the result is incomplete.
-    pub fn search(
+    pub(crate) fn search(
         &self,
         query: &str,
         is_wanted: &dyn Fn(usize) -> bool,
