@@ -13,14 +13,9 @@ use std::path::Path;
 
 pub(crate) const HTTP_KEY: &str = "queue.http.listen";
 
-/// What the error about the key `queue.rabbitmq` suggests.
-const INSTEAD_OF_ROUTES: &str =
-    "queue.backend.url, which makes RabbitMQ the backend, so that its own clients share the topics directly";
-
 /// The queue-bridge: a message queue with an HTTP API, either embedded or on RabbitMQ or Kafka.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-#[schemars(extend("x-removed" = { "rabbitmq": INSTEAD_OF_ROUTES }))]
 pub struct QueueBridgeConfig {
     /// A RabbitMQ or Kafka cluster that holds the messages, instead of the embedded queue.
     pub backend: BackendConfig,

@@ -162,15 +162,6 @@ fn all_errors_of_a_configuration_are_named_at_once_with_their_places() {
 }
 
 #[test]
-fn the_removed_read_only_flag_is_refused_with_what_to_use_instead() {
-    let dir = tempfile::tempdir().unwrap();
-    let output = outrigger(dir.path(), &["--read-only"]);
-    let printed = all_printed(&output);
-    assert!(!output.status.success() && printed.contains("outrigger data adopt"), "{printed}");
-    assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 0, "it has created files");
-}
-
-#[test]
 fn a_backend_that_cannot_work_is_refused_without_showing_its_password() {
     let dir = tempfile::tempdir().unwrap();
     for (queue, word) in [
@@ -179,7 +170,7 @@ fn a_backend_that_cannot_work_is_refused_without_showing_its_password() {
         ("backend: { url: 'kafka://me:s3cret@kafka', kafka: { properties: { acks: '0' } } }", "acks"),
         ("backend: { url: 'amqp://me:s3cret@rabbit', kafka: { partitions: 3 } }", "do not apply to RabbitMQ"),
         ("backend: { spool: true }", "needs a broker"),
-        ("rabbitmq: { url: 'amqp://me:s3cret@rabbit' }", "the key was removed; allowed: queue.backend.url"),
+        ("rabbitmq: { url: 'amqp://me:s3cret@rabbit' }", "queue.rabbitmq: unknown key"),
     ] {
         fs::write(dir.path().join("queue.yaml"), format!("queue: {{ {queue} }}")).unwrap();
         let output = outrigger(dir.path(), &["check", "--config", "queue.yaml"]);

@@ -47,7 +47,7 @@ pub(crate) struct GateArgs {
     #[arg(long, value_name = "KEY", requires = "version")]
     field: Option<String>,
     /// How long to wait for the version's first record, or for an unreachable collector
-    #[arg(long, alias = "patience", value_name = "DURATION", value_parser = duration, default_value = "10m")]
+    #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "10m")]
     wait: ConfigDuration,
     /// Output format; github also writes the job summary
     #[arg(long, value_enum, default_value = "text")]

@@ -32,14 +32,8 @@ const BRIDGES_DEADLINE: Duration = Duration::from_secs(3);
 /// How long unfinished searches may delay the exit.
 const RUNTIME_DEADLINE: Duration = Duration::from_millis(200);
 
-const READ_ONLY_REMOVED: &str = "--read-only was removed; query the collector that writes to the bucket, or restore a \
-                                 stopped one with `outrigger data adopt NAME` and start it";
-
 /// Runs until the process is told to stop.
 pub(crate) fn run(args: &StartArgs, chosen: ServiceSelection) -> Result<(), Failure> {
-    if args.read_only {
-        return Err(Failure::usage(READ_ONLY_REMOVED.to_owned()));
-    }
     let speedup = std::env::var_os(timers::SPEEDUP_VARIABLE);
     timers::set_speedup(speedup.as_deref()).map_err(|error| Failure::new(ErrorClass::Invalid, &error))?;
     let mut loaded = config::load(&args.config)?;
@@ -299,9 +293,6 @@ pub(crate) struct StartArgs {
     /// Also store data in this bucket (s3://BUCKET/PREFIX)
     #[arg(long, value_name = "URL")]
     pub(crate) bucket: Option<String>,
-    /// Removed; it is parsed only so that the error can say what to use instead
-    #[arg(long, hide = true)]
-    pub(crate) read_only: bool,
     /// Allow starting on data written by a later patch release, such as 0.1.0 after 0.1.1
     #[arg(long, env = "OUTRIGGER_ALLOW_DOWNGRADE")]
     pub(crate) allow_downgrade: bool,

@@ -208,23 +208,13 @@ impl<'a> Walker<'a> {
     }
 
     /// The schema of a key, or `None` and an error.
-    ///
-    /// `x-removed` in the schema of a mapping names its former keys, each with what to use instead.
     fn entry_schema(&mut self, entry: &Entry, schema: &'a Value, path: &str) -> Option<&'a Value> {
         let properties = schema["properties"].as_object();
         if let Some(known) = properties.and_then(|properties| properties.get(&entry.key)) {
-            if known["deprecated"] == true {
-                self.errors.note(entry.key_at, path, "the key has no effect", "nothing here; remove it");
-                return None;
-            }
             return Some(known);
         }
         if let Some(others) = schema.get("additionalProperties").filter(|others| others.is_object()) {
             return Some(others);
-        }
-        if let Some(instead) = schema["x-removed"][&entry.key].as_str() {
-            self.errors.note(entry.key_at, path, "the key was removed", instead);
-            return None;
         }
         let names = || properties.into_iter().flatten().map(|(name, _)| name.as_str());
         let mut message = "unknown key".to_owned();

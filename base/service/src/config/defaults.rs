@@ -17,9 +17,6 @@ pub fn default_yaml<T: Config>() -> String {
 fn write_map(out: &mut String, root: &Value, schema: &Value, defaults: Option<&Value>, depth: usize) {
     let properties = schema["properties"].as_object();
     for (name, property) in properties.into_iter().flatten() {
-        if property["deprecated"] == true {
-            continue;
-        }
         let default = defaults.and_then(|defaults| defaults.get(name)).or_else(|| property.get("default"));
         let resolved = resolve(root, property);
         write_comment(out, property, resolved.schema, depth);

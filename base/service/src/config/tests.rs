@@ -27,10 +27,6 @@ struct TestConfig {
     memory: MemorySize,
     /// Who may call.
     rules: Vec<Rule>,
-    /// A key of an earlier version.
-    #[schemars(extend("deprecated" = true))]
-    #[serde(skip_serializing)]
-    fsync: Option<bool>,
 }
 
 /// An entry of a list, with keys that are owed.
@@ -88,7 +84,6 @@ impl Default for TestConfig {
             password: None,
             memory: MemorySize::Percent(50),
             rules: Vec::new(),
-            fsync: None,
         }
     }
 }
@@ -198,7 +193,6 @@ fn twelve_planted_errors_are_reported_all_at_once() {
             "password: ${env:PASSWORD}\n", // 10 missing variable
             "memory: 50%\n",               //
             "memory: 60%\n",               // 11 duplicate key
-            "fsync: false\n",              // 12 no effect
         ),
         "1:11: data_dir: the value is empty; allowed: a non-empty string\n\
          2:12: log_level: \"warning\" is not one of the allowed values (did you mean `warn`?); allowed: error, \
@@ -216,8 +210,7 @@ fn twelve_planted_errors_are_reported_all_at_once() {
          12:16: allowed_hosts: a single value is not a list; allowed: a list\n\
          13:11: password: the environment variable PASSWORD is not set; allowed: set PASSWORD, or give a \
          default: ${env:PASSWORD:-...}\n\
-         15:1: memory: duplicate key, first defined on line 14; allowed: unique keys\n\
-         16:1: fsync: the key has no effect; allowed: nothing here; remove it",
+         15:1: memory: duplicate key, first defined on line 14; allowed: unique keys",
     );
 }
 
@@ -388,7 +381,6 @@ fn the_written_defaults_are_the_defaults() {
     ] {
         assert!(text.contains(expected), "no {expected:?} in\n{text}");
     }
-    assert!(!text.contains("fsync"), "what has no effect is not offered");
 }
 
 #[test]
