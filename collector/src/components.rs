@@ -363,17 +363,6 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
     Ok((components, workers))
 }
 
-/// Fails if the data directory has a write-ahead log for each signal. A new log beside those would leave out what they hold.
-///
-/// # Errors
-/// [`CollectorError::EarlierBuild`].
-pub fn refuse_earlier_build(disk: &dyn Disk, data_dir: &Path) -> Result<(), CollectorError> {
-    match disk.list(&data_dir.join(WAL_DIR).join(Signal::Logs.name())) {
-        Ok(_) => Err(CollectorError::EarlierBuild { data_dir: data_dir.to_owned() }),
-        Err(_) => Ok(()),
-    }
-}
-
 fn open_log(
     disk: &Arc<dyn Disk>,
     settings: &ComponentSettings,

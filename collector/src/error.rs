@@ -9,16 +9,6 @@ pub enum CollectorError {
     /// The write-ahead log cannot be opened.
     #[error("cannot open the write-ahead log")]
     Log(#[source] wal::WalError),
-    /// The data directory has one write-ahead log for each signal.
-    #[error(
-        "{} was written by an earlier build, in a format that is no longer supported; its data is untouched: move it \
-         away to start empty, or run the build that wrote it",
-        data_dir.display()
-    )]
-    EarlierBuild {
-        /// The directory.
-        data_dir: std::path::PathBuf,
-    },
     /// The id of the collector cannot be read or written.
     #[error("cannot open the collector id; restore its file from a backup, or delete it to give the records new ids")]
     Id(#[source] basics::StateError),
@@ -171,9 +161,7 @@ impl CollectorError {
             CollectorError::Tenants(error) => error.class(),
             CollectorError::Store { source, .. } => source.class(),
             CollectorError::Metrics(error) => error.class(),
-            CollectorError::EarlierBuild { .. }
-            | CollectorError::LogBehindStore { .. }
-            | CollectorError::NewestMetrics(_) => ErrorClass::Corrupt,
+            CollectorError::LogBehindStore { .. } | CollectorError::NewestMetrics(_) => ErrorClass::Corrupt,
             CollectorError::Forward(_) | CollectorError::Mask(_) | CollectorError::IngestionRules(_) => {
                 ErrorClass::Invalid
             }

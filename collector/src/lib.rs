@@ -35,7 +35,7 @@ pub use alerts::rule_files::{RulesReport, check_rules};
 pub use alerts::{AlertReceiver, Matcher, TestResult};
 pub use clickhouse::move_to_clickhouse;
 pub use clickhouse_writer::{MoveProgress, has_written as uses_clickhouse};
-pub use components::{check_alerting_files, check_data, rebuild_indexes, refuse_earlier_build, sql_views};
+pub use components::{check_alerting_files, check_data, rebuild_indexes, sql_views};
 pub use config::{
     BridgeConfig, BridgesConfig, BucketConfig, ChatConfig, ClickHouseConfig, CollectorConfig, DashboardsConfig,
     DropRuleConfig, DropSignal, ExceptionsConfig, ForwardConfig, ForwardSignal, HttpConfig, InvalidMaskRule,

@@ -212,22 +212,10 @@ fn a_data_directory_whose_restore_was_interrupted_takes_no_data() {
 }
 
 #[test]
-fn a_data_directory_with_a_log_for_each_signal_is_refused_and_left_untouched() {
+fn a_check_of_a_directory_without_data_does_not_pass() {
     let dir = tempfile::tempdir().unwrap();
-    let old_log = dir.path().join("data/wal/logs");
-    fs::create_dir_all(&old_log).unwrap();
-    for arguments in
-        [&["--data-dir", "data"][..], &["data", "check", "data"], &["data", "backup", "copy", "--data-dir", "data"]]
-    {
-        let output = outrigger(dir.path(), arguments);
-        let printed = all_printed(&output);
-        assert!(output.status.code() == Some(65) && printed.contains("written by an earlier build"), "{printed}");
-    }
-    let entries = |folder: &str| fs::read_dir(dir.path().join(folder)).unwrap().count();
-    assert_eq!((entries("data"), entries("data/wal")), (1, 1), "nothing was created in it");
-
-    let elsewhere = outrigger(dir.path(), &["data", "check", "."]);
-    assert_eq!(elsewhere.status.code(), Some(64), "a check of the wrong directory does not pass");
+    let output = outrigger(dir.path(), &["data", "check", "."]);
+    assert_eq!(output.status.code(), Some(64), "{}", all_printed(&output));
 }
 
 mod suite_properties {

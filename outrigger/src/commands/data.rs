@@ -69,7 +69,6 @@ fn data_dir(given: Option<&PathBuf>, config: &ConfigArgs) -> Result<PathBuf, Fai
     // A patch release changes no format, and these commands start no service.
     let directories = data_version::directories(&dir, ServiceSelection::ALL);
     data_version::refuse_newer(&OsDisk, &directories, crate::VERSION, Downgrade::Allowed)?;
-    collector::refuse_earlier_build(&OsDisk, &dir).map_err(|error| Failure::new(error.class(), &error))?;
     Ok(dir)
 }
 

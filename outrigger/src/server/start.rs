@@ -48,8 +48,6 @@ pub(crate) fn run(args: &StartArgs, chosen: ServiceSelection) -> Result<(), Fail
     let directories = data_version::directories(&loaded.config.data_dir, chosen);
     super::unfinished::refuse_unfinished(&loaded.config.data_dir)?;
     data_version::refuse_newer(&OsDisk, &directories, crate::VERSION, downgrade)?;
-    collector::refuse_earlier_build(&OsDisk, &loaded.config.data_dir)
-        .map_err(|error| Failure::new(error.class(), &error))?;
     if let Some(path) = loaded.config.security.token_file_to_create() {
         super::token_file::create_file(path)?;
     }

@@ -29,7 +29,7 @@ pub use edit::{Edit, PartEntry, PartFile, PartId, Tombstone, TombstoneId};
 pub use error::{DecodeError, ManifestError};
 pub use state::{BrokenRule, ManifestState};
 
-use basics::{Disk, OpenMode, StateError, StateFile, StateFormat, StateLayout, error_chain, sync_ancestors};
+use basics::{Disk, StateError, StateFile, StateFormat, StateLayout, error_chain, sync_ancestors};
 use limits::{SPARE_BYTES, STATE_BYTES_MAX};
 use std::path::Path;
 use std::sync::Arc;
@@ -56,7 +56,7 @@ impl Manifest {
     /// durable when this returns, even if the previous process crashed before its sync.
     pub fn open(disk: Arc<dyn Disk>, dir: &Path) -> Result<(Manifest, Arc<ManifestState>), ManifestError> {
         let mut file = StateFile::new(disk.clone(), dir.join(NAME), FORMAT);
-        let mut state = match file.read().map_err(|error| explain(error, &*disk, dir))? {
+        let mut state = match file.read()? {
             Some(bytes) => decode(&bytes, dir)?,
             None => prepare_dir(&*disk, dir).map(|()| ManifestState::default())?,
         };
@@ -69,7 +69,7 @@ impl Manifest {
 
     /// Reads the manifest of `dir` and changes nothing; `None` when there is none.
     pub fn read(disk: &dyn Disk, dir: &Path) -> Result<Option<ManifestState>, ManifestError> {
-        let found = FORMAT.read(disk, &dir.join(NAME)).map_err(|error| explain(error, disk, dir))?;
+        let found = FORMAT.read(disk, &dir.join(NAME))?;
         found.map(|bytes| decode(&bytes, dir)).transpose()
     }
 
@@ -138,24 +138,6 @@ impl ManifestState {
 
 fn decode(bytes: &[u8], dir: &Path) -> Result<ManifestState, ManifestError> {
     Ok(layout::decode(bytes).map_err(|error| StateError::damaged(&dir.join(NAME), error.to_string()))?)
-}
-
-/// Tells a manifest of an earlier build from a damaged one.
-fn explain(error: StateError, disk: &dyn Disk, dir: &Path) -> ManifestError {
-    let is_earlier = match error {
-        StateError::OtherVersion { version, .. } => version < FORMAT.version,
-        StateError::Damaged { .. } => has_earlier_header(disk, &dir.join(NAME)),
-        StateError::Disk { .. } => false,
-    };
-    if is_earlier { ManifestError::EarlierBuild { dir: dir.to_path_buf() } } else { error.into() }
-}
-
-/// Versions 1 and 2 began with a header of 60 bytes and its checksum.
-fn has_earlier_header(disk: &dyn Disk, path: &Path) -> bool {
-    let mut start = [0; 64];
-    let read = disk.open(path, OpenMode::Read).and_then(|file| file.read_exact_at(&mut start, 0));
-    let (header, checksum) = start.split_at(60);
-    read.is_ok() && header.starts_with(&FORMAT.magic) && checksum == crc32c::crc32c(header).to_le_bytes()
 }
 
 /// Creates the directory of a new store durably. It may hold a first manifest that was never finished, and nothing else.

@@ -64,16 +64,6 @@ pub enum ManifestError {
         /// One of those files.
         beside: String,
     },
-    /// A build from before the first release wrote the store.
-    #[error(
-        "{} was written by an earlier build, whose format this one cannot read; the data is not damaged: run the build that \
-         wrote it, or move the whole data directory away to start with an empty one",
-        dir.display()
-    )]
-    EarlierBuild {
-        /// The store's directory.
-        dir: PathBuf,
-    },
     /// A newer version of the program wrote the file.
     #[error(transparent)]
     OtherVersion(StateError),
@@ -95,10 +85,9 @@ impl ManifestError {
         match self {
             ManifestError::Contradiction { .. } => ErrorClass::Internal,
             ManifestError::Full { .. } => ErrorClass::Overloaded,
-            ManifestError::Disk { .. }
-            | ManifestError::InDoubt { .. }
-            | ManifestError::EarlierBuild { .. }
-            | ManifestError::OtherVersion(_) => ErrorClass::Unavailable,
+            ManifestError::Disk { .. } | ManifestError::InDoubt { .. } | ManifestError::OtherVersion(_) => {
+                ErrorClass::Unavailable
+            }
             ManifestError::Corrupt(_) | ManifestError::Missing { .. } => ErrorClass::Corrupt,
         }
     }
@@ -118,7 +107,6 @@ impl ManifestError {
             | ManifestError::Full { .. }
             | ManifestError::Corrupt(_)
             | ManifestError::Missing { .. }
-            | ManifestError::EarlierBuild { .. }
             | ManifestError::OtherVersion(_) => false,
         }
     }

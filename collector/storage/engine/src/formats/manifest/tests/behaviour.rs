@@ -191,23 +191,6 @@ fn a_manifest_of_a_newer_program_is_refused_with_one_line() {
 }
 
 #[test]
-fn a_manifest_of_an_earlier_build_is_not_called_damaged() {
-    let mut earlier = b"ORMANIFS\x02\x00\x01\x00".to_vec();
-    earlier.resize(60, 0);
-    earlier.extend(crc32c::crc32c(&earlier).to_le_bytes());
-    earlier.resize(16_384, 0);
-    let disk = FaultyDisk::new(0);
-    let path = Path::new(DIR).join("manifest");
-    disk.put(&path, &earlier);
-    let opened = Manifest::open(Arc::new(disk.clone()), Path::new(DIR)).err();
-    for error in [opened.unwrap(), Manifest::read(&disk, Path::new(DIR)).unwrap_err()] {
-        assert!(error.to_string().starts_with("data/logs was written by an earlier build"), "{error}");
-        assert_eq!(error.class(), ErrorClass::Unavailable);
-    }
-    assert_eq!(disk.bytes(&path), earlier);
-}
-
-#[test]
 fn a_damaged_copy_is_reported_once_and_repaired() {
     let disk = FaultyDisk::new(0);
     assert_eq!(open(&disk).repair(), None);
