@@ -146,9 +146,8 @@ impl Presence {
 
     /// Reads the commits, and waits until the queries of other collectors see them too, unless those fail to read them.
     pub async fn spread(&self) {
-        // The others send no confirmation. Their queries accept commits of one interval ago. The rest of the wait is for
-        // collectors of earlier versions, which read in the background.
-        let pause = sleep(2 * REFRESH_INTERVAL + Duration::from_millis(200));
+        // The others send no confirmation. Their queries accept commits of one interval ago.
+        let pause = sleep(REFRESH_INTERVAL);
         let (refreshed, ()) = tokio::join!(self.refresh(), pause);
         basics::ignore_error(refreshed, "snapshots soon report that they are incomplete");
     }

@@ -29,9 +29,6 @@ const READ_DELAY_MAX: Duration = Duration::from_secs(3);
 const RENEW_INTERVAL: Duration = Duration::from_secs(5);
 /// Heartbeats extend a version for this long. They may be those of a later process that knows nothing of the lease.
 const EXTENSION_MAX: Duration = Duration::from_secs(60);
-/// A holder that has lost its lease does not rely on heartbeats for this long. Collectors of earlier builds ignore them, and would take
-/// the lease again and again from a holder of a higher rank.
-const DISPLACED_FOR: Duration = Duration::from_secs(3_600);
 /// A lease without a new version or heartbeat for this long is free.
 const EXPIRY: Duration = Duration::from_secs(15);
 /// The longest wait for a confirmation, and for the release at a stop.
@@ -103,8 +100,6 @@ pub struct LeaseRenewer<D> {
     state: Bytes,
     edition: u64,
     failing_since: Option<Duration>,
-    /// When another collector last took the lease from this one.
-    displaced_at: Option<Duration>,
 }
 
 /// The version that was seen last. Its times are monotonic, and start again after a failure of the database.
@@ -166,7 +161,6 @@ impl Lease {
             state: Bytes::new(),
             edition: 0,
             failing_since: None,
-            displaced_at: None,
         };
         (lease, renewer)
     }
@@ -305,9 +299,6 @@ impl<D: LeaseDocument> LeaseRenewer<D> {
             foreign.filter(|record| record.rank.is_some() && !self.is_inherited).map(|record| record.collector);
         self.status.send_modify(|status| status.other_holder = holder);
         if let Some(Record { state, .. }) = foreign {
-            if self.status.borrow().role == Role::Holder {
-                self.displaced_at = Some(now);
-            }
             self.state = state.clone();
             if !self.is_inherited {
                 let of_another = Some(Arc::new(state.clone()));
@@ -327,8 +318,7 @@ impl<D: LeaseDocument> LeaseRenewer<D> {
         let Status { role, published, .. } = *self.status.borrow();
         let held = record.and_then(|record| record.rank);
         let is_mine = held.is_some() && record.is_some_and(|record| record.run == self.run);
-        let was_displaced = self.displaced_at.is_some_and(|time| now < time + DISPLACED_FOR);
-        let needs_versions = wish.edition > published || was_displaced;
+        let needs_versions = wish.edition > published;
         let is_version_due = wish.urgent > published || (needs_versions && now >= seen.since + RENEW_INTERVAL);
         let is_due = role != Role::Holder || silence >= RENEW_INTERVAL || is_version_due;
         let is_free = self.is_inherited || silence >= EXPIRY;

@@ -138,22 +138,6 @@ fn the_heartbeats_of_a_later_process_do_not_keep_an_abandoned_lease() {
 }
 
 #[test]
-fn a_collector_that_ignores_heartbeats_takes_the_lease_from_a_higher_rank_only_once() {
-    let store = SharedMemoryDocument::default();
-    let clock = Arc::<Seconds>::default();
-    let without_heartbeats = SharedMemoryDocument { heartbeats: Arc::default(), ..store.clone() };
-    let mut holder = Contender::new(&store, 1, 1, &clock);
-    let mut earlier = Contender::new(&without_heartbeats, 2, 0, &clock);
-    let mut takeovers = 0;
-    for _ in 0..50 {
-        holder.step();
-        takeovers += usize::from(earlier.step().0 == Role::Holder);
-        beat(&store, &clock);
-    }
-    assert_eq!(takeovers, 1);
-}
-
-#[test]
 fn a_stop_a_restart_and_a_higher_rank_do_not_wait_for_the_expiry() {
     let store = SharedMemoryDocument::default();
     let clock = Arc::<Seconds>::default();

@@ -366,7 +366,6 @@ impl Step<'_> {
             Some((row.list(RowReader::u64)?, row.list(RowReader::u64)?, row.list(RowReader::u64)?))
         })?;
         let Some((minutes, retentions, keys)) = rows.into_iter().next() else { return Ok(None) };
-        state.first_minute = minutes.iter().copied().fold(state.first_minute, u64::min);
         state.retentions.extend(retentions);
         if state.keys.len() <= ATTRIBUTE_KEYS_MAX {
             state.keys.extend(keys);

@@ -42,8 +42,6 @@ pub(super) struct DayState {
     pub(super) retentions: BTreeSet<u64>,
     /// The hashes of their attribute keys; incomplete with more than [`ATTRIBUTE_KEYS_MAX`].
     pub(super) keys: BTreeSet<u64>,
-    /// The minute of the first record; `u64::MAX` without any. Only earlier collectors use it.
-    pub(super) first_minute: u64,
 }
 
 /// A minute in which the records of a snapshot may differ from those in the rollups.
@@ -59,7 +57,7 @@ pub(super) struct PendingMinute {
 impl DayState {
     /// The state of a day without rollups.
     pub(super) fn empty(day: u64) -> DayState {
-        DayState { day, until: day * DAY_MINUTES, first_minute: u64::MAX, ..DayState::default() }
+        DayState { day, until: day * DAY_MINUTES, ..DayState::default() }
     }
 
     pub(super) fn minutes(&self) -> Range<u64> {
@@ -79,7 +77,6 @@ impl DayState {
             day: row.u64()?,
             version: row.u64()?,
             until: row.u64()?,
-            first_minute: row.u64()?,
             positions: read_map(row)?,
             steps: read_map(row)?,
             deletes: row.list(RowReader::u64)?.into_iter().collect(),
@@ -94,7 +91,7 @@ impl View {
     pub(super) async fn read_days(&self, days: RangeInclusive<u64>) -> Result<Vec<DayState>, ClickHouseError> {
         let mut parameters = Parameters::default();
         let sql = format!(
-            "SELECT day, version, until, first_minute, runs, next_sequences, step_runs, next_steps, deletes, retentions, keys \
+            "SELECT day, version, until, runs, next_sequences, step_runs, next_steps, deletes, retentions, keys \
              {} AND day BETWEEN {} AND {} ORDER BY day, version DESC LIMIT 1 BY day",
             self.own_rows("rollup_days", &mut parameters),
             parameters.number("UInt64", days.start()),
@@ -107,7 +104,8 @@ impl View {
         let mut row = Vec::new();
         row.text(&self.tenant);
         row.text(self.signal.name());
-        row.extend([state.day, state.version, state.until, state.first_minute].map(u64::to_le_bytes).as_flattened());
+        // The column `first_minute` is unused.
+        row.extend([state.day, state.version, state.until, 0].map(u64::to_le_bytes).as_flattened());
         for map in [&state.positions, &state.steps] {
             write_list(&mut row, map.keys());
             write_list(&mut row, map.values());
