@@ -91,12 +91,8 @@ pub struct State {
     pub first_log: u64,
     /// These manifests need no entry before this position.
     pub first_position: u64,
-    /// Earlier versions passed deletes between collectors as inbox objects. Those before this number were applied, and are cleaned up.
-    pub inbox_next: u64,
     /// Older parts are still being uploaded, and the manifests leave them out.
     pub is_partial: bool,
-    /// The collector that hosted this one, in earlier versions.
-    pub adopter: Option<String>,
     /// The first log object of each recent run, ascending. These are never deleted, so an earlier run always finds its next
     /// number taken.
     pub fences: Vec<u64>,
@@ -179,10 +175,12 @@ impl State {
     pub fn encode(&self) -> Bytes {
         let mut out = self.collector.0.to_le_bytes().to_vec();
         out.push(u8::from(self.is_partial) * FLAG_PARTIAL);
-        for number in [self.first_log, self.first_position, self.inbox_next] {
+        for number in [self.first_log, self.first_position] {
             out.extend(number.to_le_bytes());
         }
-        put_text(&mut out, self.adopter.as_deref().unwrap_or_default());
+        // A number and a text that are unused.
+        out.extend(0_u64.to_le_bytes());
+        put_text(&mut out, "");
         put_count(&mut out, self.fences.len());
         out.extend(self.fences.iter().flat_map(|fence| fence.to_le_bytes()));
         put_count(&mut out, self.tenants.len());
@@ -271,8 +269,9 @@ fn read_state(plain: &[u8]) -> Option<State> {
     let flags = input.u8()?;
     let first_log = read_number(input)?;
     let first_position = read_number(input)?;
-    let inbox_next = read_number(input)?;
-    let adopter = input.text().filter(|name| name.is_empty() || crate::keys::is_name(name))?;
+    // A number and a text that are unused.
+    input.u64()?;
+    input.text()?;
     let fences = read_list(input, read_number).filter(|fences| fences.len() <= FENCES_MAX)?;
     let tenants = read_list(input, read_tenant).filter(|tenants| are_distinct(tenants))?;
     let stores = [read_store(input)?, read_store(input)?, read_store(input)?];
@@ -283,9 +282,7 @@ fn read_state(plain: &[u8]) -> Option<State> {
         stores,
         first_log,
         first_position,
-        inbox_next,
         is_partial: flags & FLAG_PARTIAL != 0,
-        adopter: (!adopter.is_empty()).then(|| adopter.to_owned()),
         fences,
     })
 }

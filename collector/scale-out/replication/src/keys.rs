@@ -24,8 +24,6 @@ pub enum Section {
     Log,
     /// The files of parts, and side files.
     Files,
-    /// Deletes for the owner.
-    Inbox,
 }
 
 /// True for a name that a collector may have: letters, digits, `.`, `_` and `-`, beginning with a letter or digit.
@@ -41,7 +39,7 @@ pub fn collectors() -> Key {
     key(&[COLLECTORS])
 }
 
-/// The number in the name of a log object or an inbox object.
+/// The number in the name of a log object.
 pub fn number_from_name(name: &str) -> Option<u64> {
     u64::from_str_radix(name, 16).ok().filter(|number| hex(*number) == name)
 }
@@ -72,14 +70,13 @@ pub fn side_file_name(signal: Telemetry, file: &SideFile) -> String {
 
 impl Section {
     /// All of them, in the order in which their objects are deleted: a state must not outlive its log objects.
-    pub const ALL: [Section; 4] = [Section::State, Section::Log, Section::Files, Section::Inbox];
+    pub const ALL: [Section; 3] = [Section::State, Section::Log, Section::Files];
 
     fn name(self) -> &'static str {
         match self {
             Section::State => "state",
             Section::Log => "log",
             Section::Files => "files",
-            Section::Inbox => "inbox",
         }
     }
 }

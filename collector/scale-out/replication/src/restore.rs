@@ -87,19 +87,17 @@ impl Adoption<'_> {
                 known: if known.is_empty() { "none".to_owned() } else { known },
             });
         };
-        // A collector that an earlier version hosted takes no requests, so it may be taken back at any time.
-        let may_interrupt = self.is_forced || end.state.adopter.is_some();
-        if !may_interrupt && self.is_alive(&end).await? {
+        if !self.is_forced && self.is_alive(&end).await? {
             return Err(PublishError::Alive { name });
         }
         if end.state.is_partial && !self.is_forced {
             return Err(PublishError::Partial { name });
         }
-        if !may_interrupt {
+        if !self.is_forced {
             // Before the fence, which makes the collector's own disk unusable for this name.
             log::check(self, &end).await?;
         }
-        let (end, lost_since) = self.fence(end, may_interrupt).await?;
+        let (end, lost_since) = self.fence(end).await?;
         let parts = end.state.stores.iter().map(|store| store.manifest.parts().len() as u64).sum();
         let (requests, lost_objects) = self.restore(&end).await?;
         Ok(AdoptionResult { parts, requests, lost_since, lost_objects })
@@ -123,16 +121,16 @@ impl Adoption<'_> {
     }
 
     /// Creates the next log object. Returns the new end, and since when data may be lost.
-    async fn fence(&self, mut end: LogEnd, may_interrupt: bool) -> Result<(LogEnd, Option<Timestamp>), PublishError> {
+    async fn fence(&self, mut end: LogEnd) -> Result<(LogEnd, Option<Timestamp>), PublishError> {
         let Adoption { bucket, folder, .. } = self;
         let run = service::clock::random_u64();
-        for _ in 0..if may_interrupt { FENCE_ATTEMPTS_MAX } else { 1 } {
+        for _ in 0..if self.is_forced { FENCE_ATTEMPTS_MAX } else { 1 } {
             let LogEnd { number, last, state } = end.clone();
             let lost_since = (!last.is_complete).then_some(last.written_at);
             let written_at = self.clock.now();
             let name = StateName { number: number + 1, run };
             let object = LogObject { run, written_at, state: name, is_complete: true, is_last: true, ..last };
-            let first = begin_run(object, State { adopter: None, is_partial: false, ..state });
+            let first = begin_run(object, State { is_partial: false, ..state });
             let CreateOutcome::Taken(other) = first.create(bucket, folder).await? else {
                 return Ok((first.end, lost_since));
             };

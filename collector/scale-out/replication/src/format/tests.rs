@@ -22,9 +22,7 @@ fn state() -> State {
         stores: [StoreState { side_files, ..StoreState::default() }, StoreState::default(), StoreState::default()],
         first_log: 2,
         first_position: 8,
-        inbox_next: 5,
         is_partial: true,
-        adopter: Some("b".to_owned()),
         fences: vec![1, 3],
     }
 }

@@ -71,10 +71,9 @@ pub(super) fn check(shared: &SharedState, end: Option<&LogEnd>) -> Result<(), Pu
         return Err(PublishError::OtherCollector { name });
     }
     let commits = state.stores.iter().map(|store| store.manifest.commit_number()).fold(0, u64::saturating_add);
-    match (shared.starts.after(last.run), state.adopter.clone()) {
-        (Some(start), _) if start.next >= last.positions.end && start.commits >= commits => Ok(()),
-        (_, Some(adopter)) => Err(PublishError::Adopted { name, adopter }),
-        (_, None) => Err(PublishError::Behind { name }),
+    match shared.starts.after(last.run) {
+        Some(start) if start.next >= last.positions.end && start.commits >= commits => Ok(()),
+        Some(_) | None => Err(PublishError::Behind { name }),
     }
 }
 
@@ -94,7 +93,6 @@ async fn prepare(shared: &SharedState, taken: u64) -> Result<FirstObject, Publis
         end => (state_of_backlog(shared, number, end.map(|end| end.state)).await?, kept.start),
     };
     state.tenants = data.ingest.tenants().all();
-    state.adopter = None;
     let object = LogObject {
         run: shared.run,
         collector: data.collector,
@@ -121,16 +119,14 @@ async fn state_of_backlog(shared: &SharedState, number: u64, earlier: Option<Sta
         let side_files = put_side_files(shared, signal, held.side_files, &|_| false).await?;
         *published = StoreState { manifest: Arc::new(held.state.without(&backlog)), side_files };
     }
-    let (inbox_next, fences) = earlier.map_or((1, Vec::new()), |state| (state.inbox_next, state.fences));
+    let fences = earlier.map(|state| state.fences).unwrap_or_default();
     Ok(State {
         collector: shared.data.collector,
         tenants: Vec::new(),
         stores,
         first_log: number,
         first_position: shared.outbox.opened_with().start,
-        inbox_next,
         is_partial,
-        adopter: None,
         fences,
     })
 }

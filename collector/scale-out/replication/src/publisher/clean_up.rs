@@ -43,8 +43,6 @@ impl CleanUp {
                     Section::State => keys::parse_state_name(&object.name)
                         .is_some_and(|other| other != name && other.number <= name.number),
                     Section::Log => number.is_some_and(|log| log < state.first_log && !state.fences.contains(&log)),
-                    // The last one stays, so that a list shows where the numbers continue.
-                    Section::Inbox => number.is_some_and(|number| number < state.inbox_next.saturating_sub(1)),
                     Section::Files => {
                         files.insert(object.name.clone());
                         !named_files.contains(&object.name)

@@ -27,17 +27,6 @@ pub enum PublishError {
         /// The name.
         name: String,
     },
-    /// Another collector hosts this one.
-    #[error(
-        "{name} was adopted by {adopter}, which now keeps its published data; move this data directory away and start with \
-         an empty one, under a new name or as {name} again"
-    )]
-    Adopted {
-        /// The name.
-        name: String,
-        /// The collector that hosts it.
-        adopter: String,
-    },
     /// The bucket has data of this collector that the directory lacks.
     #[error(
         "this data directory is older than what {name} has published: it is a restored copy, or another machine has become \
@@ -137,7 +126,6 @@ impl PublishError {
         match self {
             PublishError::Replaced { .. }
             | PublishError::OtherCollector { .. }
-            | PublishError::Adopted { .. }
             | PublishError::Behind { .. }
             | PublishError::Evicted { .. }
             | PublishError::Alive { .. }
@@ -156,8 +144,8 @@ impl PublishError {
 
     /// True when the name is not, or is no longer, this data directory's.
     pub fn has_lost_name(&self) -> bool {
-        use PublishError::{Adopted, Behind, OtherCollector, Replaced};
-        matches!(self, Replaced { .. } | OtherCollector { .. } | Adopted { .. } | Behind { .. })
+        use PublishError::{Behind, OtherCollector, Replaced};
+        matches!(self, Replaced { .. } | OtherCollector { .. } | Behind { .. })
     }
 
     /// True when a publisher must stop. It retries after all other errors.

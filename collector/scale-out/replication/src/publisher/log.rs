@@ -6,7 +6,7 @@ use super::claim::claim;
 use super::{Offer, PublishError, SharedState, Work};
 use crate::format::{LogObject, State, StateName};
 use crate::limits::{HEARTBEAT_INTERVAL, KEPT_OBJECTS_MAX, LOG_BYTES, LOG_BYTES_MIN, LONG_SLEEP, WAITERS_INTERVAL};
-use crate::published::{LogEnd, read_log, read_state};
+use crate::published::{LogEnd, read_log};
 use basics::{Reservation, Timestamp};
 use bucket::CreateOutcome;
 use bytes::Bytes;
@@ -193,8 +193,8 @@ impl LogWriter<'_> {
         if let Some(state) = state {
             bucket.put(&folder.state(self.in_force.0), state).await?;
         }
-        if let CreateOutcome::Taken(other) = bucket.create(&folder.log(number), object).await? {
-            return Err(self.why_taken(&other).await);
+        if let CreateOutcome::Taken(_) = bucket.create(&folder.log(number), object).await? {
+            return Err(PublishError::Replaced { name: self.shared.name() });
         }
         // The whole folder, with the object that would have stopped this run, may have been removed meanwhile.
         let has_slept = data.clock.now().since(self.written_at) >= LONG_SLEEP;
@@ -202,18 +202,5 @@ impl LogWriter<'_> {
             return Err(PublishError::Replaced { name: self.shared.name() });
         }
         Ok(())
-    }
-
-    async fn why_taken(&self, other: &[u8]) -> PublishError {
-        let SharedState { bucket, folder, .. } = self.shared;
-        let name = self.shared.name();
-        let state = match LogObject::decode(other) {
-            Ok(other) => read_state(bucket, folder, other.state).await.ok(),
-            Err(_) => None,
-        };
-        match state.and_then(|state| state.adopter) {
-            Some(adopter) => PublishError::Adopted { name, adopter },
-            None => PublishError::Replaced { name },
-        }
     }
 }
