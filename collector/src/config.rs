@@ -23,9 +23,7 @@ pub use dashboards::DashboardsConfig;
 pub use exceptions::ExceptionsConfig;
 pub(crate) use forward::ForwardSettings;
 pub use forward::{ForwardConfig, ForwardSignal};
-pub use mask::{
-    DropRuleConfig, DropSignal, InvalidMaskRule, MaskConfig, MaskExceptionsConfig, MaskPreset, MaskRuleConfig,
-};
+pub use mask::{InvalidMaskRule, MaskConfig, MaskExceptionsConfig, MaskPreset, MaskRuleConfig};
 pub use quotas::{QuotaConfig, QuotasConfig};
 pub use retention::{RetentionLevel, RetentionRuleConfig, TenantRetentionConfig};
 pub use rules::RulesConfig;
@@ -107,7 +105,7 @@ pub struct CollectorConfig {
     /// A file of rules that parse, change, sample or drop logs and spans before they are masked and stored. It is reloaded
     /// when it changes.
     pub ingestion_rules: Option<PathBuf>,
-    /// Rules that mask secrets and drop records before anything is stored or forwarded.
+    /// Rules that mask secrets before anything is stored or forwarded.
     pub mask: MaskConfig,
 }
 
@@ -403,7 +401,7 @@ impl CollectorConfig {
         data_dir: PathBuf,
         budget_bytes: u64,
     ) -> Result<ComponentSettings, CollectorError> {
-        let rules = ActiveRules::new(self.mask.drop_rules()?);
+        let rules = ActiveRules::default();
         if let Some(path) = &self.ingestion_rules {
             rules.replace(read_ingestion_rules(path)?);
         }

@@ -27,7 +27,10 @@ const RULES: &str = r#"  mask:
       - { name: email, patterns: ['[a-z0-9]+@example\.kr'] }
       - { name: idle, fields: [unused] }
       - { name: foreign, fields: [unused], tenants: [lab] }
-    drop: [{ name: health, query: "service:shop healthz" }, { name: idle, query: "service:unused" }]
+"#;
+const INGESTION_RULES: &str = r#"rules:
+  - { name: health, query: "service:shop healthz", steps: [drop] }
+  - { name: idle, query: "service:unused", steps: [drop] }
 "#;
 const CARD: &str = "4111111111111111";
 const RESIDENT: &str = "900101-1234567";
@@ -307,9 +310,7 @@ fn check_reports_each_error_in_the_rules_with_its_place() {
           - "x*"
         tenants: [Shop]
       - name: a
-    drop:
-      - name: b
-        query: "level:debug ("
+    drop: [{ name: b, query: healthz }]
 "#;
     std::fs::write(&path, config).unwrap();
     let output = Command::new(binary_path()).arg("check").arg("--config").arg(&path).output().unwrap();
@@ -322,7 +323,7 @@ fn check_reports_each_error_in_the_rules_with_its_place() {
         (10, "patterns[2]"),
         (11, "tenants[0]"),
         (12, "rules[1].name"),
-        (15, "query"),
+        (13, "collector.mask.drop: unknown key"),
     ];
     for (line, key) in errors {
         assert!(
@@ -395,7 +396,11 @@ mod suite_sdks {
     #[test]
     #[ignore = "suite sdks"]
     fn no_secret_is_written_or_forwarded() {
-        let found = leaks(RULES, |process| {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("ingestion-rules.yaml");
+        std::fs::write(&file, INGESTION_RULES).unwrap();
+        let rules = format!("{RULES}  ingestion_rules: {}\n", file.display());
+        let found = leaks(&rules, |process| {
             let account = balanced(process);
             assert_eq!((account.received, account.stored, account.rejected, account.dropped), (27, 9, 9, 9));
             let records = search_all(process.web, "service:shop paid").unwrap().records;

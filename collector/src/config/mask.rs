@@ -1,9 +1,8 @@
-//! The section `collector.mask`: secrets that are masked, and records that are dropped, before anything is written.
+//! The section `collector.mask`: secrets that are masked before anything is written.
 
 use super::{check_tenants, tenant_names};
-use ingest_rules::{QueryProblem, Rule};
 use mask::{MaskRule, MaskRuleError, Preset};
-use pipeline::{MaskSettings, NamedRule, Signal};
+use pipeline::{MaskSettings, NamedRule};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::config::Check;
@@ -11,7 +10,7 @@ use std::hash::RandomState;
 
 const KEY: &str = "collector.mask";
 
-/// Rules that mask secrets and drop records before anything is stored or forwarded.
+/// Rules that mask secrets before anything is stored or forwarded.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct MaskConfig {
@@ -25,9 +24,6 @@ pub struct MaskConfig {
     pub rules: Vec<MaskRuleConfig>,
     /// What no preset and no rule masks.
     pub except: MaskExceptionsConfig,
-    /// Rules that drop whole records, after those of `collector.ingestion_rules`. Dropped records are still acknowledged to the sender.
-    #[schemars(length(max = 64))]
-    pub drop: Vec<DropRuleConfig>,
 }
 
 impl Default for MaskConfig {
@@ -37,7 +33,6 @@ impl Default for MaskConfig {
             presets: Vec::new(),
             rules: Vec::new(),
             except: MaskExceptionsConfig::default(),
-            drop: Vec::new(),
         }
     }
 }
@@ -94,33 +89,6 @@ pub struct MaskExceptionsConfig {
     pub values: Vec<String>,
 }
 
-/// A rule that drops records.
-#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct DropRuleConfig {
-    /// The name of the rule, shown in metrics and in the web UI.
-    pub name: String,
-    /// The records to drop, in the search language without pipes: `service:shop level:debug`.
-    pub query: String,
-    /// The signal that the rule applies to.
-    #[serde(default)]
-    pub signal: DropSignal,
-    /// The tenants that the rule applies to; all by default.
-    #[serde(default)]
-    pub tenants: Vec<String>,
-}
-
-/// A signal whose records can be dropped.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum DropSignal {
-    /// Log records.
-    #[default]
-    Logs,
-    /// Spans.
-    Traces,
-}
-
 /// A rule of a configuration that was not checked. The collector does not start without it.
 #[derive(Debug, thiserror::Error)]
 #[error("the rule {name} of collector.mask is invalid: {problem}")]
@@ -130,7 +98,7 @@ pub struct InvalidMaskRule {
 }
 
 impl MaskConfig {
-    /// Reports each invalid name, tenant, field, pattern and query.
+    /// Reports each invalid name, tenant, field and pattern.
     pub(super) fn check(&self, check: &mut Check<'_>) {
         let mut names: Vec<&str> = self.presets.iter().map(|preset| preset.preset().name()).collect();
         for (index, rule) in self.rules.iter().enumerate() {
@@ -141,27 +109,6 @@ impl MaskConfig {
             rule.except.check(&key, check);
         }
         self.except.check(KEY, check);
-        let mut names = Vec::new();
-        for (index, rule) in self.drop.iter().enumerate() {
-            let key = format!("{KEY}.drop[{index}]");
-            check_name(&rule.name, &key, &mut names, check);
-            check_tenants(&rule.tenants, &key, check);
-            let key = format!("{key}.query");
-            let allowed = "a query without pipes, such as service:shop level:debug";
-            if let Err(error) = rule.compile() {
-                check.refuse(&[&key], error.to_string(), allowed);
-            }
-        }
-    }
-
-    /// The rules under `drop`, as ingestion rules.
-    pub(super) fn drop_rules(&self) -> Result<Vec<Rule>, InvalidMaskRule> {
-        self.drop
-            .iter()
-            .map(|rule| {
-                rule.compile().map_err(|error| InvalidMaskRule { name: rule.name.clone(), problem: error.to_string() })
-            })
-            .collect()
     }
 
     /// The compiled rules, if there are any.
@@ -250,18 +197,6 @@ fn with_exceptions(
     let fields: Vec<&str> = all.iter().flat_map(|rule| &rule.fields).map(String::as_str).collect();
     let values: Vec<&str> = all.iter().flat_map(|rule| &rule.values).map(String::as_str).collect();
     rule?.except(&fields, &values)
-}
-
-impl DropRuleConfig {
-    fn compile(&self) -> Result<Rule, QueryProblem> {
-        let signal = match self.signal {
-            DropSignal::Logs => Signal::Logs,
-            DropSignal::Traces => Signal::Spans,
-        };
-        let mut rule = Rule::dropping(&self.name, signal, &self.query)?;
-        rule.tenants = tenant_names(&self.tenants);
-        Ok(rule)
-    }
 }
 
 fn check_name<'a>(name: &'a str, key: &str, taken: &mut Vec<&'a str>, check: &mut Check<'_>) {

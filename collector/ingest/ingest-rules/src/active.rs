@@ -10,8 +10,6 @@ use std::sync::Arc;
 /// The current rules of a collector.
 #[derive(Debug, Default)]
 pub struct ActiveRules {
-    /// The rules of the configuration, which follow those of the file.
-    fixed: Vec<Arc<Rule>>,
     file: RwLock<Option<FileState>>,
     /// For each store that was searched for them, whether it has records that were sampled before the start.
     sampled_earlier: RwLock<BTreeMap<(TenantId, Signal), bool>>,
@@ -25,11 +23,6 @@ struct FileState {
 }
 
 impl ActiveRules {
-    /// Begins with rules that no reload changes, and without a file.
-    pub fn new(fixed: Vec<Rule>) -> ActiveRules {
-        ActiveRules { fixed: fixed.into_iter().map(Arc::new).collect(), ..ActiveRules::default() }
-    }
-
     /// Replaces the rules of the file. A request that has begun keeps the earlier ones.
     pub fn replace(&self, rules: Vec<Rule>) {
         let samples = rules.iter().flat_map(|rule| &rule.steps).any(|step| matches!(step, Step::Keep(_)));
@@ -69,6 +62,6 @@ impl ActiveRules {
     /// The rules that pass a test, in their order.
     pub fn matching(&self, test: &dyn Fn(&Rule) -> bool) -> Vec<Arc<Rule>> {
         let file = self.file.read();
-        file.iter().flat_map(|file| &file.rules).chain(&self.fixed).filter(|rule| test(rule)).cloned().collect()
+        file.iter().flat_map(|file| &file.rules).filter(|rule| test(rule)).cloned().collect()
     }
 }

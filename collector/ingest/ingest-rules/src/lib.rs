@@ -27,7 +27,7 @@ pub use active::ActiveRules;
 pub use apply::{ApplyError, Context, Outcome, RuleCount, apply};
 pub use file::{Admit, RuleError, parse_rules};
 pub use preview::{ShownFields, shown_logs, shown_records};
-pub use rule::{ORIGINAL_KEY, QueryProblem, Rule};
+pub use rule::{ORIGINAL_KEY, Rule};
 
 #[cfg(test)]
 mod tests;

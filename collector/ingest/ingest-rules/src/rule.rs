@@ -78,7 +78,7 @@ pub(crate) enum Target {
 
 /// Why a query cannot select the records of a rule.
 #[derive(Debug, thiserror::Error)]
-pub enum QueryProblem {
+pub(crate) enum QueryProblem {
     /// It has an error.
     #[error("at character {column}: {error}")]
     Syntax {
@@ -99,14 +99,6 @@ pub enum QueryProblem {
 }
 
 impl Rule {
-    /// A rule that drops what a query finds.
-    ///
-    /// # Errors
-    /// When the query is invalid, or finds every record.
-    pub fn dropping(name: &str, signal: Signal, query: &str) -> Result<Rule, QueryProblem> {
-        Rule::new(name, signal, query, vec![Step::Drop])
-    }
-
     pub(crate) fn new(name: &str, signal: Signal, query: &str, steps: Vec<Step>) -> Result<Rule, QueryProblem> {
         let filter = parse_query(query, signal, Timestamp::from_seconds(1_700_000_000))?;
         if filter != parse_query(query, signal, Timestamp::from_seconds(1_800_000_000))? {

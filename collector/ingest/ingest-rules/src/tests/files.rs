@@ -15,6 +15,18 @@ fn each_wrong_rule_is_reported_with_its_line() {
 }
 
 #[test]
+fn a_rule_may_not_drop_every_record() {
+    let file = |query: &str| format!("rules: [{{ name: noise, query: '{query}', steps: [drop] }}]");
+    for query in ["", " ", "*", "(*)", "* *", "healthz OR *", "NOT (NOT *)"] {
+        let errors = errors(&file(query));
+        assert!(errors.concat().contains("would drop every record"), "{query}: {errors:?}");
+    }
+    for query in ["* healthz", "NOT healthz", "user:*"] {
+        assert!(parse_rules(&file(query), &|_| true).is_ok(), "{query}");
+    }
+}
+
+#[test]
 fn an_error_says_what_to_write() {
     for (rule, want) in [
         ("query: '*', steps: [drop]", "would drop every record"),

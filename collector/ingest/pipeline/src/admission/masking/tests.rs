@@ -2,9 +2,8 @@ use super::*;
 use crate::retries::RequestKey;
 use crate::tests::{Reply, Setup, Shop, TENANT, bad_record, encoded, record};
 use crate::{IngestRequest, IngestSettings, MaskSettings};
-use ingest_rules::QueryProblem;
+use ingest_rules::parse_rules;
 use mask::Preset;
-use model::Signal;
 use opentelemetry_proto::tonic::logs::v1::LogRecord;
 use std::hash::RandomState;
 use std::path::Path;
@@ -15,10 +14,17 @@ fn named(name: &str, rule: MaskRule) -> NamedRule {
 }
 
 fn shop_with(masks: Vec<NamedRule>, queries: &[&str]) -> Shop {
-    let drops = queries.iter().map(|query| Rule::dropping(query, Signal::Logs, query).unwrap()).collect();
+    let rules = ActiveRules::default();
+    let mut drops = Vec::new();
+    for query in queries {
+        let name = query.replace(':', "-");
+        let file = format!("rules: [{{ name: {name}, query: '{query}', steps: [drop] }}]");
+        drops.extend(parse_rules(&file, &|_| true).unwrap());
+    }
+    rules.replace(drops);
     let base = Setup::default();
     let mask = Some(Arc::new(MaskSettings { masks, tag_key: RandomState::new() }));
-    let settings = IngestSettings { mask, rules: Arc::new(ActiveRules::new(drops)), ..base.settings.clone() };
+    let settings = IngestSettings { mask, rules: Arc::new(rules), ..base.settings.clone() };
     Shop::open(Setup { settings, ..base })
 }
 
@@ -62,7 +68,7 @@ fn the_entry_has_neither_secrets_nor_left_out_records_and_the_ledger_adds_up_aft
     assert_eq!((before.received, before.stored, before.rejected["too_old"], before.dropped["rule"]), (5, 2, 1, 2));
     assert_eq!(before.by_rule.masked, [("passwords".into(), 1)].into());
     let dropped: Vec<_> = before.by_rule.ingestion.iter().map(|(name, count)| (&**name, count.dropped)).collect();
-    assert_eq!(dropped, [("healthz", 1), ("level:debug", 1)]);
+    assert_eq!(dropped, [("healthz", 1), ("level-debug", 1)]);
     let stored = shop.stored();
     assert_eq!(shop.bodies(), ["password=[masked]", "paid"]);
 
@@ -179,21 +185,6 @@ fn a_request_may_grow_by_masking_but_only_within_its_limit_and_the_budget() {
     let body = encoded((0..1_000).map(|_| record(&"a ".repeat(500))).collect());
     assert!(deliver(&mut shop, Coding::Identity, &body).take().is_err());
     assert_eq!((shop.wal.stats().entries, shop.budget.used_bytes()), (0, used));
-}
-
-#[test]
-fn a_drop_rule_has_no_relative_time() {
-    assert!(matches!(Rule::dropping("noise", Signal::Logs, "time<-1h"), Err(QueryProblem::RelativeTime)));
-}
-
-#[test]
-fn a_query_that_matches_every_record_is_no_drop_rule() {
-    for query in ["", " ", "*", "(*)", "* *", "healthz OR *", "NOT (NOT *)"] {
-        assert!(matches!(Rule::dropping("noise", Signal::Logs, query), Err(QueryProblem::MatchesAll)), "{query}");
-    }
-    for query in ["* healthz", "NOT healthz", "user:*"] {
-        assert!(Rule::dropping("noise", Signal::Logs, query).is_ok(), "{query}");
-    }
 }
 
 #[test]
