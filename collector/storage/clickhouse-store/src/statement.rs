@@ -103,7 +103,7 @@ pub(crate) fn bind(name: &str, value: &str, body: &str) -> String {
 /// Like [`bind`], for an `expression` that reads the column `body` in some of its branches.
 ///
 /// ClickHouse computes what does not depend on a lambda's variables beforehand, for all rows; see
-/// findings/clickhouse-lambda-runs-guarded-branch.sh. So the column becomes a variable too.
+/// tests/upstream/clickhouse-lambda-runs-guarded-branch.sh. So the column becomes a variable too.
 pub(crate) fn bind_with_body(name: &str, value: &str, expression: &str) -> String {
     format!("arrayMap(({name}, body) -> {expression}, [{value}], [body])[1]")
 }

@@ -175,7 +175,7 @@ fn shared_line(schemas: &Schemas, fields: &Fields) -> String {
 
 /// The branch of a `CASE` that fills the skeletons of one schema.
 fn format_case(schema_number: usize, arguments: &[String]) -> String {
-    // A format string ends at a zero byte (findings/duckdb-format-stops-at-nul.sh).
+    // A format string ends at a zero byte (tests/upstream/duckdb-format-stops-at-nul.sh).
     let skeleton = format!("replace(skeleton, chr(0), '{{{}}}')", arguments.len());
     format!("\n        WHEN schema_number = {schema_number} THEN format({skeleton}, {}, chr(0))", arguments.join(", "))
 }

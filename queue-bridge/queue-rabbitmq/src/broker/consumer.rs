@@ -45,7 +45,7 @@ const RENEWAL_COUNT: i64 = 2;
 const GAP_WAIT: Duration = Duration::from_millis(10);
 
 /// A channel of RabbitMQ passes this many acknowledgements on to a quorum queue, and holds the others back until those are
-/// committed. Closing drops the held ones (`findings/rabbitmq-close-drops-acks.sh`). The setting is `quorum_commands_soft_limit`.
+/// committed. Closing drops the held ones (`tests/upstream/rabbitmq-close-drops-acks.sh`). The setting is `quorum_commands_soft_limit`.
 const UNCOMMITTED_ACKS_MAX: usize = 32;
 /// The time that the broker gets to commit acknowledgements. AMQP has no way to ask whether it has.
 const COMMIT_WAIT: Duration = Duration::from_millis(500);

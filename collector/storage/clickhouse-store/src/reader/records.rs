@@ -27,7 +27,7 @@ use std::sync::atomic::Ordering;
 
 const NEWEST_FIRST: &str = "ORDER BY time DESC, sequence DESC, collector DESC";
 /// From this `LIMIT` on, ClickHouse 26.7 reads the whole range if the order goes beyond the sorting key; see
-/// findings/clickhouse-limit-1500-reads-everything.sh.
+/// tests/upstream/clickhouse-limit-1500-reads-everything.sh.
 const FULL_SCAN_LIMIT: usize = 1_500;
 
 /// The records of one tenant and signal at one moment.

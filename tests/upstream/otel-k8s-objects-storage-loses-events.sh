@@ -9,7 +9,7 @@
 #
 # Installs the pinned programs in a temporary folder, and fails when the behaviour is another one. The first build takes several minutes.
 set -euo pipefail
-scripts=$(cd "$(dirname "$0")/../tests/real-input/kubernetes" && pwd)
+scripts=$(cd "$(dirname "$0")/../real-input/kubernetes" && pwd)
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 OUTRIGGER_REAL_INPUT=$folder sh "$scripts/prepare.sh"
