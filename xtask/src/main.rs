@@ -12,6 +12,7 @@ mod files;
 mod fuzzing;
 mod inputs;
 mod judging;
+mod lint;
 mod page;
 mod passes;
 mod profile;

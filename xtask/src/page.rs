@@ -14,7 +14,7 @@ use crate::{ready, stage};
 /// The sources, from the repository's folder.
 const SOURCES: &str = "collector/web/ui/web";
 /// What is committed, and goes into the program.
-const BUILT: &str = "collector/web/ui/dist";
+pub(crate) const BUILT: &str = "collector/web/ui/dist";
 /// Where the README finds its pictures.
 const PICTURES: &str = "docs/pictures";
 
@@ -23,7 +23,12 @@ pub(crate) fn install() -> Result<(), Failure> {
     stage::run(&mut npm(&["ci", "--no-audit", "--no-fund"]))
 }
 
-/// Checks the web UI's types and logic, and builds it anew.
+/// Checks the types of the web UI and of its tests, with strict `tsc`.
+pub(crate) fn check_types() -> Result<(), Failure> {
+    stage::run(&mut npm(&["run", "types"]))
+}
+
+/// Checks the web UI's API, format and logic, and builds it anew.
 pub(crate) fn check() -> Result<(), Failure> {
     let fresh = stage::target_folder().join("page");
     let folder = fresh.display().to_string();
@@ -31,7 +36,6 @@ pub(crate) fn check() -> Result<(), Failure> {
     let binary = Profile::Release.binary();
     stage::run(npm(&["run", "api", "--", "--check"]).env("OUTRIGGER_BIN", binary))?;
     stage::run(&mut npm(&["run", "format:check"]))?;
-    stage::run(&mut npm(&["run", "types"]))?;
     stage::run(&mut npm(&["run", "unit"]))?;
     stage::run(&mut npm(&["run", "build", "--", "--emptyOutDir", "--outDir", &folder]))?;
     let differing = differing(&files(&crate::repository().join(BUILT))?, &files(&fresh)?);

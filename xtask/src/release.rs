@@ -78,6 +78,11 @@ pub(crate) fn install_checkers() -> Result<(), Failure> {
     Tools::new()?.checkers().map(drop)
 }
 
+/// Installs the pinned linters, and returns their directory.
+pub(crate) fn install_linters() -> Result<PathBuf, Failure> {
+    Tools::new()?.linters()
+}
+
 /// Installs the pinned cargo-nextest, and returns its path.
 pub(crate) fn install_nextest() -> Result<PathBuf, Failure> {
     Tools::new()?.nextest()

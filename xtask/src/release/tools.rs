@@ -69,6 +69,11 @@ impl Tools {
         Ok(self.conda(&stage::real_input_folder().join("book"), &["mdbook", "lychee"])?.join("bin"))
     }
 
+    /// Returns the folder with `biome`, `mypy`, `ruff` and `shellcheck`.
+    pub(super) fn linters(&self) -> Result<PathBuf, Failure> {
+        Ok(self.conda(&stage::real_input_folder().join("lint"), &["mypy", "ruff", "biome", "shellcheck"])?.join("bin"))
+    }
+
     /// Returns the program cargo-deny.
     pub(super) fn deny(&self) -> Result<PathBuf, Failure> {
         Ok(self.conda(&stage::real_input_folder().join("deny"), &["cargo-deny"])?.join("bin/cargo-deny"))

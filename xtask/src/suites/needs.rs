@@ -1,7 +1,7 @@
 //! Everything that a suite may need beyond Rust and a C compiler.
 
 use crate::ready::Need::{self, Machine, Program, Script, System, Tools, Unpacked};
-use crate::{page, release};
+use crate::{lint, page, release};
 
 pub(super) const LINUX: Need = Machine("Linux", "test \"$(uname)\" = Linux");
 pub(super) const APT: Need = Machine("apt-get, to unpack Debian's packages", "command -v apt-get");
@@ -62,6 +62,7 @@ pub(super) const EXT4: Need = Unpacked("e2fsprogs", "command -v mkfs.ext4");
 
 pub(super) const BOOK: Need = Tools(|| release::install_book_tools().map(drop), "mdBook and lychee");
 pub(super) const WEB_PACKAGES: Need = Tools(page::install, "the web UI's npm packages");
+pub(super) const LINTERS: Need = Tools(lint::install, "Biome, Ruff, mypy and ShellCheck");
 pub(super) const HELM: Need = Tools(release::install_checkers, "helm and actionlint");
 pub(super) const API_SERVER: Need =
     Script("tests/real-input/kubernetes/prepare.sh", "kube-apiserver, kubectl and etcd");
