@@ -61,5 +61,13 @@ pub(crate) fn run(request: &Request) -> Result<(), Failure> {
     ))
 }
 
+/// Fails if the lock file of the targets has fallen behind the manifests of the crates that they use. Compiles nothing.
+pub(crate) fn check_lock_file() -> Result<(), Failure> {
+    let update = ["update", "--workspace", "--quiet", "--manifest-path", MANIFEST];
+    stage::run(stage::cargo(&update).arg("--locked")).map_err(|failure| {
+        Failure::Refused(format!("{failure}; run `cargo {}`, and commit the lock file", update.join(" ")))
+    })
+}
+
 #[cfg(test)]
 mod tests;

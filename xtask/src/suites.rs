@@ -15,7 +15,7 @@ use std::time::Duration;
 use crate::failure::Failure;
 use crate::profile::{self, Profile, dev_features};
 use crate::ready::{LABELLED_INCIDENTS, Need, PROMQL_SCRIPTS};
-use crate::{book, lint, page, release, stage, tidy};
+use crate::{book, fuzzing, lint, page, release, stage, tidy};
 use needs::*;
 
 /// A test belongs to the suite NAME when its path has a module `suite_NAME`.
@@ -182,6 +182,24 @@ pub(crate) const SUITES: &[Suite] = &[
         ..USUAL
     },
     Suite {
+        name: "lint",
+        summary: "strict tsc, and Biome, Ruff, mypy and ShellCheck on the files that are not exempt",
+        budget: seconds(45),
+        installation: seconds(60),
+        load: Load::OneCore,
+        needs: &[MICROMAMBA, GIT, Need::Node, WEB_PACKAGES, LINTERS],
+        steps: &[
+            Step::Check("tsc", page::check_types),
+            Step::Check("Biome", || lint::check(&lint::BIOME)),
+            Step::Check("Ruff", || lint::check(&lint::RUFF)),
+            Step::Check("mypy", || lint::check(&lint::MYPY)),
+            Step::Check("ShellCheck", || lint::check(&lint::SHELLCHECK)),
+            Step::Check("exempt files", lint::check_exempt_files),
+            Step::Check("lock file of tests/fuzz", fuzzing::check_lock_file),
+        ],
+        ..USUAL
+    },
+    Suite {
         name: DEFAULT,
         summary: "format, tidy, unit tests, short crash proofs, and end-to-end tests that need only our binary",
         budget: seconds(270),
@@ -291,7 +309,7 @@ pub(crate) const SUITES: &[Suite] = &[
     Suite {
         name: "browser",
         summary: "the web UI: unit tests, the committed build, and Chromium",
-        budget: seconds(540),
+        budget: seconds(525),
         installation: seconds(90),
         subjects: &["ui", "api", "sign-in"],
         needs: &[Need::Node, CHROMIUM, KOREAN_FONTS, NGINX, WEB_PACKAGES],
@@ -528,23 +546,6 @@ pub(crate) const SUITES: &[Suite] = &[
             LOG_WRITERS,
         ],
         steps: &[at_once(2, E2E)],
-        ..USUAL
-    },
-    Suite {
-        name: "lint",
-        summary: "strict tsc, and Biome, Ruff, mypy and ShellCheck on the files that are not exempt",
-        budget: seconds(45),
-        installation: seconds(60),
-        load: Load::OneCore,
-        needs: &[MICROMAMBA, GIT, Need::Node, WEB_PACKAGES, LINTERS],
-        steps: &[
-            Step::Check("tsc", page::check_types),
-            Step::Check("Biome", || lint::check(&lint::BIOME)),
-            Step::Check("Ruff", || lint::check(&lint::RUFF)),
-            Step::Check("mypy", || lint::check(&lint::MYPY)),
-            Step::Check("ShellCheck", || lint::check(&lint::SHELLCHECK)),
-            Step::Check("exempt files", lint::check_exempt_files),
-        ],
         ..USUAL
     },
     Suite {

@@ -1,4 +1,5 @@
 use super::*;
+use crate::tidy::Tree;
 
 /// The files below a folder of the repository.
 fn files_below(folder: &str) -> Vec<std::path::PathBuf> {
@@ -38,4 +39,25 @@ fn every_target_is_built_has_seeds_and_is_replayed_by_the_test_command() {
         let name = format!("\"{target}\"");
         assert!(tests.iter().any(|text| text.contains(&name)), "no test replays the seeds of {target}");
     }
+}
+
+/// No suite compiles the targets, so this catches an entry point that was renamed or deleted.
+#[test]
+fn every_entry_point_that_a_target_calls_exists() {
+    let tree = Tree::read(&crate::repository()).unwrap();
+    let sources = tree.rust_files();
+    let mut checked_count = 0;
+    for (target, text) in tree.files.iter().filter(|(path, _)| path.starts_with("tests/fuzz/targets/")) {
+        let words = text.split(|next: char| !next.is_alphanumeric() && next != '_' && next != ':');
+        for path in words.filter(|word| word.contains("::fuzz") && !word.starts_with("libfuzzer_sys::")) {
+            let crate_name = path.split("::").next().unwrap().replace('_', "-");
+            let item = path.rsplit("::").next().unwrap();
+            let declarations = [format!("pub fn {item}("), format!("pub struct {item} "), format!("pub const {item}:")];
+            let mut files = sources.iter().filter(|file| file.crate_name == crate_name);
+            let exists = files.any(|file| declarations.iter().any(|declaration| file.code.contains(declaration)));
+            assert!(exists, "{target} uses {path}, which does not exist");
+            checked_count += 1;
+        }
+    }
+    assert!(checked_count >= 40, "{checked_count}");
 }
