@@ -6,7 +6,7 @@
 //! Above the whole budget, older free pages are collected too.
 //!
 //! Far below the budget, a large process keeps freed pages as long as they do not raise its peak: whatever is free
-//! is returned before the process grows, and every ten seconds (docs/decisions/0040).
+//! is returned before the process grows, and every ten seconds (docs/design/write-path.md#memory).
 //!
 //! This is a crate of its own because a local build does not optimise `outrigger`, and every allocation passes through here.
 //!

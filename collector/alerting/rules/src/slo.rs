@@ -7,7 +7,7 @@
 //! - an objective or a threshold is used as it was given, or refused. It is never rounded;
 //! - no text of a definition can change the structure of a query, a template or the rule file.
 //!
-//! docs/decisions/0077 says why the budget is not read from a recording rule. Start at [`Slo::new`].
+//! docs/design/alerting-and-web-ui.md#slos says why the budget is not read from a recording rule. Start at [`Slo::new`].
 
 mod history;
 mod indicator;

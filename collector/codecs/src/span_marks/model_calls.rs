@@ -4,7 +4,7 @@
 //! report counts, because an outer one may add up several calls. HTTP spans never count: they are attempts, and that of a stream ends
 //! with the headers of the response.
 //!
-//! docs/decisions/0062 has the alternatives. Start at [`mark`].
+//! docs/design/ingestion.md#failures-and-calls has the alternatives. Start at [`mark`].
 
 use super::{Call, are_libraries_of_one_process, calling_service, span_key};
 use basics::TextHash;

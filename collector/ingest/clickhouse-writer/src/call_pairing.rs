@@ -1,7 +1,7 @@
 //! Pairs the calls whose two spans went to different collectors, for the metrics that are counted from spans.
 //!
 //! Each collector looks up in ClickHouse what its own waiting calls lack, and appends that to its write-ahead log. A call that
-//! no lookup completes in time counts as if the other side sent no spans. See docs/decisions/0056-pair-calls-through-clickhouse.md.
+//! no lookup completes in time counts as if the other side sent no spans. See docs/design/clickhouse-and-bucket.md#pairing-calls.
 
 use crate::limits::{PAIRING_INTERVAL, PAIRING_TASKS, PAIRING_TIMEOUT};
 use crate::presence::Presence;

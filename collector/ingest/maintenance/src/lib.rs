@@ -4,7 +4,7 @@
 //! Always true:
 //! - the stores take turns, so a due seal waits for at most one seal of each other store;
 //! - all due heads are frozen before any seal starts, so a store that waits for its turn already slows its senders;
-//! - the thread runs one seal at a time, which bounds the memory for seals (docs/decisions/0015).
+//! - the thread runs one seal at a time, which bounds the memory for seals (docs/design/write-path.md#seals-and-merges).
 //!
 //! Start at [`Maintenance::run_round`]; [`SealPolicy::is_due`] decides when to seal. [`Retention`] says how long data is kept, and
 //! [`Expiry`] as of which time.

@@ -9,7 +9,7 @@ const RECORDS_SHARE_OF_BUDGET: u64 = 8;
 /// A head of metrics is sealed when its samples take this fraction of the memory budget.
 const SAMPLES_SHARE_OF_BUDGET: u64 = 16;
 /// A head of at least this fraction of its limit is sealed after [`REST`]: searches scan every record in memory, and a start
-/// replays each (docs/decisions/0007).
+/// replays each (docs/design/write-path.md#heads).
 const REST_SHARE_OF_HEAD: u64 = 8;
 pub(super) const REST: Duration = Duration::from_secs(30);
 /// A head is at rest while it grows by less than this fraction of its limit. The process's own log lines do not count as load.

@@ -10,7 +10,7 @@
 //! - with a bucket, no entry is trimmed before it is published ([`Outbox`](crate::Outbox));
 //! - the retries file is written before the entries that it describes are trimmed.
 //!
-//! docs/decisions/0012-one-write-ahead-log.md has the alternatives. Start at [`TelemetryLog::trim`].
+//! docs/design/write-path.md#one-write-ahead-log has the alternatives. Start at [`TelemetryLog::trim`].
 
 use crate::entry_map::{EntryMap, signal_index};
 use crate::limits::{LAST_SHARE_OF_LOG, READERS_EIGHTHS_OF_LOG};

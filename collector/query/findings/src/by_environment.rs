@@ -39,7 +39,8 @@ pub fn findings(
     let open = sources.tracked.iter().filter(|incident| incident.closed.is_none());
     let watched: BTreeSet<&Environment> = open.filter_map(|incident| incident.environment.as_ref()).collect();
     // Environments are separated only if some service runs in several. Otherwise a gateway without the attribute would
-    // be cut off from the services behind it (decision 0053). An open incident of one environment keeps them separated
+    // be cut off from the services behind it (docs/design/metrics-and-queries.md#environments-exceptions-and-statements).
+    // An open incident of one environment keeps them separated
     // until it closes.
     let is_split = known.are_mixed() || !watched.is_empty();
     let mut wanted: Vec<&Environment> = match sources.spans.environment() {

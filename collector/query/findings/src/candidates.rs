@@ -24,7 +24,7 @@ const FAINT_EPISODES_MAX: usize = 8;
 /// The log-likelihood ratio that such a rise needs in a store with one operation.
 const LIKELIER_FAINT: f64 = 2.0;
 /// The same where spans are too many to read for a rise that is probably chance.
-/// On a million spans, following every faint rise scanned 64% more records, against 2% with this limit (decision 0030).
+/// On a million spans, following every faint rise scanned 64% more records, against 2% with this limit (docs/design/findings.md#outliers).
 const LIKELIER_FAINT_COSTLY: f64 = 8.0;
 /// Episodes and rises are also looked for among spans that take this many times as long as a slow one.
 const SLOWER: [i64; 2] = [4, 20];

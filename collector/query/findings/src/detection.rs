@@ -134,7 +134,7 @@ fn detect(
     sources: FindingsSources<'_>,
     series: &TimeSeries,
 ) -> Result<Vec<Vec<RelatedFinding>>, QueryError> {
-    // The time series of the operations show when something went wrong (decision 0052).
+    // The time series of the operations show when something went wrong (docs/design/findings.md#detection).
     let time_series = &TimeSeriesSet::read(context, sources.spans, context.window())?;
     context.likelier_min += (time_series.all.len() as f64 / OPERATIONS_FEW).ln().max(0.0);
     let candidates = candidates::candidates(context, time_series, &|_| true);
@@ -207,7 +207,7 @@ fn affects(operation: &Operation, fault: &Fault) -> bool {
 /// Gives an id to each finding that has none. Of different faults in one place, the later ones are told apart by their work.
 pub(crate) fn name(found: &mut [RelatedFinding]) {
     // Tracked findings come first and then the oldest, so a later fault never takes the id of an earlier one. An id
-    // contains no time, because the start moves with the width of the cells (decision 0030).
+    // contains no time, because the start moves with the width of the cells (docs/design/findings.md#outliers).
     found.sort_by_key(|related| (related.finding.id().is_empty(), related.finding.since()));
     for index in 0..found.len() {
         let (earlier, [related, ..]) = found.split_at_mut(index) else { continue };

@@ -26,7 +26,7 @@ const TAKEN_MAX: usize = 12;
 const EPISODES_MAX: usize = 4;
 /// A rise has at least this many bad events, and this many times the share outside.
 const RISE_BAD_MIN: u64 = 5;
-/// A fault of one attribute value is missed if it raises the bad events of its operation by less (decision 0030).
+/// A fault of one attribute value is missed if it raises the bad events of its operation by less (docs/design/findings.md#outliers).
 const RISE_TIMES_MORE: f64 = 1.5;
 /// More evidence than this does not make a rise more interesting: busy work is never quite even.
 const RISE_LIKELIER_MAX: f64 = 24.0;

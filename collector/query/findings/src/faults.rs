@@ -34,7 +34,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 /// Most origins of faint rises whose spans are compared by value, unless a watcher looks. Each costs samples of bad and good spans, and exact
-/// counts for the values that these suggest (decision 0030).
+/// counts for the values that these suggest (docs/design/findings.md#outliers).
 const HINTS_MAX: usize = 4;
 /// A few failures that a fault causes elsewhere may begin this many cells after it.
 const ECHO_CELLS: usize = 6;
@@ -97,7 +97,7 @@ pub(crate) fn faults(
     let (faint, clear): (Vec<&Candidate>, Vec<&Candidate>) =
         candidates.iter().partition(|candidate| candidate.is_faint);
     // Follow the clear candidates to their origins. Bursts are joined only once the origin is known, so that two causes
-    // that hit one route stay apart (decision 0030).
+    // that hit one route stay apart (docs/design/findings.md#outliers).
     let drafts = merged(clear.into_iter().flat_map(|candidate| followed(context, evidence, candidate)).collect(), grid);
     let drafts = with_worsened_operations(context, evidence, &drafts);
     let drafts = with_bursts(context, evidence, &drafts);

@@ -39,7 +39,7 @@ pub struct Incident {
 /// Sorts findings into one group for each incident. A finding keeps the incident that it has.
 pub(crate) fn group(mut found: Vec<RelatedFinding>) -> Vec<Vec<RelatedFinding>> {
     let mut groups: Vec<Vec<RelatedFinding>> = Vec::new();
-    // Faults are grouped before symptoms, so that a symptom can choose among complete groups (decision 0052). Within
+    // Faults are grouped before symptoms, so that a symptom can choose among complete groups (docs/design/findings.md#incidents). Within
     // each class, tracked findings come first, so that new findings meet the incidents that already exist.
     found.sort_by_key(|related| {
         (related.finding.is_symptom(), related.finding.incident().is_empty(), related.fault().is_none())

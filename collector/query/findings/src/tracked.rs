@@ -207,7 +207,7 @@ fn find_end(
         return Ok(Some(until));
     }
     // The detectors also lose a fault when it outlasts their baseline or its data stops. So recovery is tested
-    // against the stored baseline (decision 0052).
+    // against the stored baseline (docs/design/findings.md#incidents).
     Ok(match health(context, checks, tracked, calm)? {
         Health::Good(since) => Some(last.unwrap_or(since).max(tracked.since())),
         Health::Bad | Health::Unknown => None,

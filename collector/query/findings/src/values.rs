@@ -25,7 +25,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// The largest share of the work, in per cent, that a value may have. A larger one is a fault of the work itself.
-/// Such a value can still be named among what the bad spans have in common (decision 0030).
+/// Such a value can still be named among what the bad spans have in common (docs/design/findings.md#outliers).
 pub(crate) const SHARE_MAX: u64 = 30;
 /// The share of a value's spans that must be bad, in per cent.
 /// A value whose spans are nearly all good does not describe the fault, however clear the difference is.
@@ -175,7 +175,7 @@ fn confirmed(
     // The two may have been counted over different times.
     let own_rate = spans_per_second(within, during);
     let other_rate = spans_per_second(others.cell(), recent);
-    // The value is compared twice (decision 0030). Its own past rules out a tenant that was always slow. The other
+    // The value is compared twice (docs/design/findings.md#outliers). Its own past rules out a tenant that was always slow. The other
     // spans at the same time rule out trouble that hits everyone.
     let is_fault = own_rate * 100.0 <= (own_rate + other_rate) * SHARE_MAX as f64
         && within.bad * 100 >= within.all * BAD_SHARE_MIN

@@ -8,7 +8,7 @@
 //! - the result does not depend on the number of workers or on where the records are stored.
 //!
 //! Start at [`compare`]. `table.rs` collects values, `ranking.rs` judges them, `traces.rs` looks at the other spans of
-//! the traces, and `durations.rs` decides which spans are slow. docs/decisions/0033 has the reasons.
+//! the traces, and `durations.rs` decides which spans are slow. docs/design/findings.md#comparisons has the reasons.
 
 mod durations;
 mod ranking;

@@ -2,7 +2,7 @@
 //!
 //! Every row has the id of a *run*, and a commit says up to which sequence the rows of a run count. A writer starts a new run
 //! whenever it does not know whether an insert has arrived. So no row counts twice, whichever shards got it and whenever they do.
-//! docs/decisions/0054-commits-in-clickhouse.md has the alternatives.
+//! docs/design/clickhouse-and-bucket.md#commits has the alternatives.
 //!
 //! Start at [`Commit`].
 

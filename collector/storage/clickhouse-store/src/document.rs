@@ -2,7 +2,7 @@
 //!
 //! A change inserts the next number with that number as its deduplication token. So of two concurrent changes ClickHouse keeps one,
 //! and the other collector finds that it has lost. All documents are on the first shard, which makes that decision without ClickHouse
-//! Keeper. docs/decisions/0055-shared-state-in-clickhouse.md has the alternatives.
+//! Keeper. docs/design/clickhouse-and-bucket.md#shared-state has the alternatives.
 //!
 //! Start at [`Document::refresh`] and [`Document::try_write`].
 

@@ -1,7 +1,7 @@
 //! Passes incoming points to a store that keeps the history of series. The samples are those that a scrape would show,
 //! at the times that their senders gave. Native histograms are the exception: they are passed as they were sent.
 //!
-//! A late delta joins the newest total. Corrections move it from there to its own time (docs/decisions/0026).
+//! A late delta joins the newest total. Corrections move it from there to its own time (docs/design/metrics-and-queries.md#late-data).
 
 use crate::bounds::Bounds;
 use crate::labels::{pairs, unescaped};

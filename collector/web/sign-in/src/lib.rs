@@ -9,7 +9,7 @@
 //! - a cookie counts only for requests of our own page;
 //! - the server stores nothing for a caller who has no rights, so anonymous callers cannot evict a session.
 //!
-//! Start at [`SignIn`]. docs/decisions/0031-sessions.md gives the reasons.
+//! Start at [`SignIn`]. docs/design/alerting-and-web-ui.md#sessions gives the reasons.
 
 mod config;
 mod cookie;

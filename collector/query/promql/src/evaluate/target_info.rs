@@ -3,7 +3,7 @@
 //! A series has the attributes that tell its resource apart as labels, so its own `target_info` is the one that agrees with most
 //! of them. Prometheus fails such a query for its duplicates, even if it selects no series of those resources.
 //!
-//! docs/decisions/0057 has the reasons. Start at [`best_matches`].
+//! docs/design/metrics-and-queries.md#resources-as-labels has the reasons. Start at [`best_matches`].
 
 use crate::PromqlError;
 use crate::meter::Meter;

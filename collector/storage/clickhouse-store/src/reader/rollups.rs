@@ -8,7 +8,7 @@
 //! - a day is built again if rows were removed from its tables outside the collectors ([`audit`]);
 //! - a row has the columns of a record for the fields that its [`Rollup`] keeps, so the same SQL filters both.
 //!
-//! docs/decisions/0070-rollups-in-clickhouse.md has the alternatives. Start at [`CountSources::new`].
+//! docs/design/clickhouse-and-bucket.md#rollups has the alternatives. Start at [`CountSources::new`].
 
 mod audit;
 mod build;

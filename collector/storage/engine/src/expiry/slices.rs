@@ -1,4 +1,4 @@
-//! Decides when a part is split because some of its records have expired, and into which slices (docs/decisions/0018).
+//! Decides when a part is split because some of its records have expired, and into which slices (docs/design/write-path.md#expiry).
 //!
 //! A record expires at its time plus its retention. A split drops the expired records and sorts the others by that moment: into
 //! slices of [`SHORT_SLICE`] up to the next multiple of [`LONG_SLICE`], into long slices from there, and into one part for records

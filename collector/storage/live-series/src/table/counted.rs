@@ -8,7 +8,7 @@
 //! - scrapers see a total of their own, which begins at 0 with the process and leaves out backlogs. They cannot put a count in the
 //!   past, so either would be a spike to them.
 //!
-//! docs/decisions/0026 has the reasons. Start at [`Table::count_in`] and [`Table::record_counted`].
+//! docs/design/metrics-and-queries.md#late-data has the reasons. Start at [`Table::count_in`] and [`Table::record_counted`].
 
 mod shares;
 

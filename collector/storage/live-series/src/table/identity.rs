@@ -4,7 +4,7 @@
 //!
 //! Always true: the result depends only on the resource and the settings, so it is the same in any order and on any collector.
 //!
-//! docs/decisions/0057 has the reasons. Start at [`Identity::new`].
+//! docs/design/metrics-and-queries.md#resources-as-labels has the reasons. Start at [`Identity::new`].
 
 use crate::labels::{Labels, value_text};
 use crate::limits::{IDENTIFYING_LABELS_MAX, LABEL_BYTES_MAX};

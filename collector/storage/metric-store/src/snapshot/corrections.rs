@@ -5,7 +5,7 @@
 //!
 //! Always true: the result never falls, even where the stored totals begin again at 0.
 //!
-//! docs/decisions/0026 has the reasons. Start at [`corrected`].
+//! docs/design/metrics-and-queries.md#late-data has the reasons. Start at [`corrected`].
 
 use super::signed;
 use crate::limits::{CORRECTION_REACH_MS, TOTALS_APART_MS_MAX};

@@ -5,7 +5,7 @@
 //!
 //! Always true: the result falls only where the stored totals do.
 //!
-//! docs/decisions/0026 has the reasons. Start at [`corrected`].
+//! docs/design/metrics-and-queries.md#late-data has the reasons. Start at [`corrected`].
 
 use super::corrections::correction;
 use model::{BucketLayout, NativeHistogram, SampleValue, Samples, is_stale};

@@ -3,7 +3,7 @@
 //! A *stripe* is a run of records that follow each other in time. It is sorted by environment and service before it is cut
 //! into row groups. A row group then has few services and few fields, so most queries skip most row groups. But the row
 //! groups of a stripe overlap in time, and a search for the newest records opens them all. So only logs with many rare
-//! fields are clustered (docs/decisions/0064).
+//! fields are clustered (docs/design/parts.md#rare-fields).
 //!
 //! Within a row group, the records of a service that have the same fields or attributes are adjacent. The columns then have long
 //! runs of nulls and of similar values, which are small and quick to decode.

@@ -61,7 +61,7 @@ pub struct PartSettings {
 
 impl PartSettings {
     /// For parts that are sealed from the head. Neighbouring records are so alike that a higher level gains nothing
-    /// until it takes several times as long (`docs/decisions/0006`).
+    /// until it takes several times as long (`docs/design/parts.md#encodings`).
     pub const SEALED: PartSettings = PartSettings {
         zstd_level: 1,
         shapes: SEALED_SHAPES,

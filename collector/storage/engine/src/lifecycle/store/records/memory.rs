@@ -1,7 +1,8 @@
 //! Estimates the memory that writing a part of records allocates, so that it can be reserved beforehand.
 //!
-//! The factors were measured with a counting allocator (docs/decisions/0015); a test in `record-store` compares them with real seals
-//! and merges. Tables of shapes are not included: their size is unknown beforehand, and [`PartSettings::fit_into`] limits it.
+//! The factors were measured with a counting allocator (docs/design/write-path.md#seals-and-merges); a test in
+//! `record-store` compares them with real seals and merges. Tables of shapes are not included: their size is unknown beforehand,
+//! and [`PartSettings::fit_into`] limits it.
 
 use crate::formats::manifest::PartEntry;
 use crate::formats::part::{PART_FORMAT_VERSION, PartSettings, Summaries};

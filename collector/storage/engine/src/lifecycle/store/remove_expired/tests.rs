@@ -202,7 +202,7 @@ mod suite_proofs {
     #[test]
     #[ignore = "suite proofs"]
     fn under_the_default_retention_each_record_leaves_within_the_hour_and_is_rewritten_less_than_twice() {
-        // docs/decisions/0018 quotes these figures.
+        // docs/design/write-path.md#expiry quotes these figures.
         assert_eq!(follow(RetentionRules::uniform(days(30)), [30; 3]), [2_364]);
     }
 }
