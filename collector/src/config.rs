@@ -191,7 +191,7 @@ pub struct StorageConfig {
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct MetricsConfig {
-    /// Maximum number of series per tenant. Each uses about 0.5 KiB of memory, and a histogram uses more. New series
+    /// Maximum number of series per tenant. Each uses about 0.8 KiB of memory, and a histogram uses more. New series
     /// beyond the limit are dropped, and the metric and label with the most series are reported.
     #[schemars(range(min = 1, max = 10_000_000))]
     pub series: u32,
