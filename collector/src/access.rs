@@ -77,6 +77,10 @@ fn advice_for(path: &str) -> &'static str {
         .any(|prefix| path.starts_with(prefix))
     {
         "the URL of a Tempo data source must end in /tempo"
+    } else if path.starts_with("/v1/") {
+        "this is a collector; the cache-proxy has its own port, 7071 by default"
+    } else if path.starts_with("/api/v1/queue/") {
+        "this is a collector; the queue-bridge has its own port, 7072 by default"
     } else {
         "/api/v1/openapi.json lists all paths"
     }

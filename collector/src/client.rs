@@ -1,5 +1,6 @@
-//! What `outrigger send` needs to turn log files into requests, and to read the responses.
+//! What the command line needs to write requests, to read the responses, and to read times and queries as the server does.
 
+pub use codecs::MessageWriter;
 pub use codecs::deflate::deflate;
 pub use codecs::inflate::Coding;
 pub use codecs::log_file::{
@@ -8,4 +9,5 @@ pub use codecs::log_file::{
 pub use codecs::otlp::response::{PartialSuccess, Status};
 pub use codecs::translation::RequestBuilder;
 pub use ingest_rules::{Rule, RuleCount, ShownFields, shown_logs};
-pub use model::{Signal, Zone};
+pub use model::{Present, SHUTDOWN_KEY, Signal, Zone};
+pub use search_lang::{parse_pipeline, parse_time};

@@ -5,7 +5,7 @@ use service::openapi::Operation;
 use std::sync::LazyLock;
 
 pub(crate) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| {
-    let of_ingestion = forwarder::operations().into_iter().chain([scraper::operation()]);
+    let of_ingestion = forwarder::operations().into_iter().chain([scraper::operation(), receivers::mark_operation()]);
     api::operations().into_iter().chain(of_ingestion).chain(sign_in::operations()).collect()
 });
 

@@ -1,5 +1,6 @@
 //! The command line, in one place; `--help` and the completions are generated from it.
 
+pub(crate) mod help;
 pub(crate) mod tips;
 
 use crate::client::connection::ConnectionArgs;
@@ -25,7 +26,7 @@ use crate::commands::token::TokenCommand;
 use crate::commands::trace::TraceArgs;
 use crate::commands::traces::TracesArgs;
 use crate::server::start::StartArgs;
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory, Parser, Subcommand};
 
 /// Logs, traces, metrics, a cache and a message queue for your services, in one binary.
 ///
@@ -54,7 +55,7 @@ pub(crate) enum Command {
     /// Try ingestion rules on stored records, and see what takes the most space
     #[command(subcommand)]
     Ingestion(crate::commands::ingestion::IngestionCommand),
-    /// Search logs, or follow them with -f
+    /// Search logs, with or without pipes, or follow them with -f
     Logs(LogsArgs),
     /// Run a log query with pipes, such as 'error | stats count() by service'
     Query(QueryArgs),
@@ -68,7 +69,7 @@ pub(crate) enum Command {
     Exceptions(crate::commands::exceptions::ExceptionsArgs),
     /// List database statements by their total time, and mark N+1 queries
     Statements(crate::commands::statements::StatementsArgs),
-    /// List hosts and Kubernetes workloads, the worst first, or show one with its pods
+    /// List hosts and Kubernetes workloads, the worst first, or show one
     #[command(visible_alias = "infra")]
     Infrastructure(crate::commands::infrastructure::InfrastructureArgs),
     /// Chart a PromQL query, or list all metrics
@@ -77,22 +78,24 @@ pub(crate) enum Command {
     Find(FindArgs),
     /// Show detected problems, where they are and when they began
     Findings(FindingsArgs),
-    /// Show what a selection of spans or log records has in common
+    /// Find what bad spans or log records have in common, to locate a cause
     Compare(CompareArgs),
-    /// Check a deployment for regressions; exit with 0 (no worse), 1 (worse) or 2 (inconclusive)
+    /// Wait for a deployment; exit with 0 (no worse), 1 (worse) or 2 (inconclusive)
     Gate(GateArgs),
-    /// Show what changed between two versions, two time ranges or two collectors
+    /// Show what changed between two versions, times or collectors, without a verdict
     Diff(DiffArgs),
     /// List, acknowledge and close incidents; save and open incident files
     #[command(subcommand)]
     Incident(crate::commands::incident::IncidentCommand),
-    /// Serve the Model Context Protocol (MCP) over stdio, so that editors and agents can query a collector
+    /// Serve the Model Context Protocol (MCP) over stdio, for editors and agents
     Mcp(crate::commands::mcp::McpArgs),
     /// Annotate all charts with an event, such as a deployment
     Mark(MarkArgs),
     /// List, apply and export dashboards
     #[command(subcommand)]
     Dashboards(crate::commands::dashboards::DashboardsCommand),
+    /// List the alerts that are firing, pending or silenced
+    Alerts(crate::commands::alerts::AlertsArgs),
     /// Manage alert silences
     #[command(subcommand)]
     Silence(crate::commands::silence::SilenceCommand),
@@ -114,9 +117,9 @@ pub(crate) enum Command {
     Delete(DeleteCommand),
     /// Diagnose problems with the machine, the configuration and incoming telemetry
     Doctor(DoctorArgs),
-    /// Check whether a collector, cache-proxy or queue-bridge is ready; exit with 0 if it is
+    /// Exit with 0 if a collector, cache-proxy or queue-bridge is ready
     Ready(ConnectionArgs),
-    /// Validate a configuration or rule files, run rule tests, or backtest alerts with --since
+    /// Validate a configuration or rules, run rule tests, or backtest alerts
     Check(CheckArgs),
     /// Check, back up, restore and repair the data directory
     #[command(subcommand)]
@@ -147,6 +150,11 @@ pub(crate) enum ServiceName {
     Collector,
     CacheProxy,
     QueueBridge,
+}
+
+/// The command line with its help.
+pub(crate) fn definition() -> clap::Command {
+    help::describe(CommandLine::command())
 }
 
 /// A message of the parser without the secrets among the typed `words`; `None` if it repeats none.

@@ -2,6 +2,7 @@
 //!
 //! No command imports another. What they share is in `client`, `output` and `server`.
 
+pub(crate) mod alerts;
 pub(crate) mod cache;
 pub(crate) mod check;
 pub(crate) mod compare;

@@ -8,13 +8,15 @@ mod command_line;
 mod commands;
 mod config;
 mod failure;
+mod log_query;
 mod output;
 mod plural;
 mod server;
 mod signals;
 mod terminal;
+mod zone;
 
-use clap::{CommandFactory, Parser};
+use clap::{ArgMatches, FromArgMatches};
 use command_line::{Command, CommandLine, ServiceName};
 use commands::config::ConfigCommand;
 use commands::data::DataCommand;
@@ -33,11 +35,16 @@ const VERSION: &str = match option_env!("OUTRIGGER_VERSION") {
 fn main() -> std::process::ExitCode {
     service::platform::disable_huge_pages();
     service::tls::install_crypto_provider();
-    let line = match CommandLine::try_parse() {
+    let mut definition = command_line::definition();
+    let matches = match definition.try_get_matches_from_mut(std::env::args_os()) {
+        Ok(matches) => matches,
+        Err(error) => return print_parser_message(error),
+    };
+    let line = match CommandLine::from_arg_matches(&matches) {
         Ok(line) => line,
         Err(error) => return print_parser_message(error),
     };
-    match run(line) {
+    match apply_common_options(&definition, &matches).and_then(|()| run(line)) {
         Ok(()) if output::response::was_cut_short() => std::process::ExitCode::from(failure::INCOMPLETE),
         Ok(()) => ExitCode::Fine.into(),
         Err(failure) => {
@@ -45,6 +52,20 @@ fn main() -> std::process::ExitCode {
             std::process::ExitCode::from(failure.exit_code)
         }
     }
+}
+
+/// Sets what holds for all that a client command prints: its time zone, and the options of the commands that it suggests.
+fn apply_common_options(mut command: &clap::Command, mut matches: &ArgMatches) -> Result<(), Failure> {
+    while let Some((name, below)) = matches.subcommand() {
+        command = command.find_subcommand(name).expect("the parser has found this command");
+        matches = below;
+    }
+    // A server has no such options, and must not fail on a variable that is meant for clients.
+    if command.get_arguments().all(|argument| argument.get_id() != "tz") {
+        return Ok(());
+    }
+    output::follow_up::remember(matches);
+    zone::choose(matches.get_one("tz").copied())
 }
 
 fn run(line: CommandLine) -> Result<(), Failure> {
@@ -78,6 +99,7 @@ fn run(line: CommandLine) -> Result<(), Failure> {
         Some(Command::Doctor(args)) => in_a_runtime(commands::doctor::run(args)),
         Some(Command::Ready(args)) => in_a_runtime(commands::ready::run(args)),
         Some(Command::Dashboards(command)) => in_a_runtime(commands::dashboards::run(command)),
+        Some(Command::Alerts(args)) => in_a_runtime(commands::alerts::run(args)),
         Some(Command::Mark(args)) => in_a_runtime(commands::mark::run(args)),
         Some(Command::Silence(command)) => in_a_runtime(commands::silence::run(command)),
         Some(Command::Slo(command)) => in_a_runtime(commands::slo::run(command)),
@@ -113,7 +135,7 @@ fn run(line: CommandLine) -> Result<(), Failure> {
         Some(Command::Token(TokenCommand::Init(args))) => commands::token_init::run(&args),
         Some(Command::Completions { shell }) => {
             let mut text = Vec::new();
-            clap_complete::generate(shell, &mut CommandLine::command(), "outrigger", &mut text);
+            clap_complete::generate(shell, &mut command_line::definition(), "outrigger", &mut text);
             print(&String::from_utf8_lossy(&text))
         }
     }

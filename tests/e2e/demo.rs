@@ -152,7 +152,33 @@ mod suite_properties {
             assert!(run(line("outrigger logs ")).contains(message), "{part}");
             assert!(line("http").starts_with(&format!("http://{web}/ui/services?start=")), "{part}");
         }
+        let listed = run(&format!("outrigger incident list --url http://{web}"));
+        let ids: Vec<&str> = listed.lines().skip(1).filter_map(|line| line.split(' ').next()).collect();
+        let services: BTreeSet<&str> = ids.iter().filter_map(|id| id.split('-').next()).collect();
+        assert_eq!((ids.len(), services), (3, BTreeSet::from(["cart", "payment", "stock"])), "{listed}");
+        assert!(run(&format!("outrigger incident show {} --url http://{web}", ids[0])).contains(" ended "));
+        let findings = run(&format!("outrigger findings --url http://{web}"));
+        assert_eq!(findings.matches("\n  outrigger ").count(), 3, "{findings}");
         crate::counted::check_past_hour(&process);
+        stopped_cleanly(process);
+    }
+
+    #[test]
+    #[ignore = "suite properties"]
+    fn the_end_of_the_demo_is_no_finding() {
+        let dir = tempfile::tempdir().unwrap();
+        let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
+        run(&format!(
+            "outrigger demo --once --calm --seed 7 --otlp http://{} --url http://{}",
+            process.otlp_http, process.web
+        ));
+        // Findings end with the newest record, so one from the future stands for the minutes that pass.
+        let later = crate::calls::now_ns() + 240_000_000_000;
+        crate::calls::send_json(&process, "/v1/logs", &crate::calls::logs_at([(later, "later")]));
+        balanced(&process);
+        balanced_spans(&process);
+        let findings = api(&process, &format!("/api/v1/findings?start=-30m&end={}", later + 1));
+        assert_eq!(findings["incidents"], json!([]));
         stopped_cleanly(process);
     }
 
@@ -250,9 +276,10 @@ mod suite_properties {
             let response = match path.as_str() {
                 "/v1/traces" => {
                     rejected += 1;
-                    r#"{"partialSuccess":{"rejectedSpans":"1","errorMessage":"too old"}}"#
+                    // A partial success with one rejected span, in protobuf.
+                    "\x0a\x02\x08\x01"
                 }
-                _ => "{}",
+                _ => "",
             };
             let head = format!("HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: {}\r\n\r\n", response.len());
             stream.write_all(format!("{head}{response}").as_bytes()).unwrap();

@@ -14,6 +14,7 @@ mod backup;
 mod bucket;
 mod cache;
 mod calls;
+mod command_line;
 mod compose;
 mod connections;
 mod containers;

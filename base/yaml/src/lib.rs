@@ -109,8 +109,7 @@ pub fn documents(text: &str, settings: Settings) -> Result<Vec<Document>, YamlEr
     let mut values = 0;
     let mut document_line = 1;
     for next in Parser::new_from_str(text.trim_start_matches('\u{feff}')) {
-        let (event, span) = next
-            .map_err(|error| YamlError::Syntax(error_at(error.marker(), format!("invalid YAML: {}", error.info()))))?;
+        let (event, span) = next.map_err(|error| syntax_error(text, error.marker(), &error.info()))?;
         let (node, anchor) = match event {
             Event::DocumentStart(..) => {
                 document_line = span.start.line();
@@ -185,6 +184,31 @@ pub fn shown_key(key: &str) -> String {
     let (name, rest) = key.split_at(end);
     // Before any other sign there may be a piece of a password or of a URL.
     if rest.starts_with([':', '=', ' ']) { format!("{name}…") } else { "…".to_owned() }
+}
+
+/// Editors and web pages put spaces into a text that YAML takes for letters. The parser then fails on that line or the next.
+fn syntax_error(text: &str, at: &Marker, cause: &str) -> YamlError {
+    let error = error_at(at, format!("invalid YAML: {cause}"));
+    let near = text.lines().enumerate().take(error.line).skip(error.line.saturating_sub(2));
+    for (index, line) in near {
+        let is_other_space = |sign: &char| sign.is_whitespace() && !sign.is_ascii();
+        if let Some((column, sign)) = line.chars().enumerate().find(|(_, sign)| is_other_space(sign)) {
+            let name = if sign == '\u{a0}' { "a no-break space" } else { "a special space" };
+            let message =
+                format!("{}; here is {name} (U+{:04X}), so type an ordinary one", error.message, u32::from(sign));
+            return YamlError::Syntax(LocatedError { line: index + 1, column: column + 1, message });
+        }
+    }
+    YamlError::Syntax(error)
+}
+
+/// Reads a boolean as YAML 1.2 spells it.
+pub fn parse_boolean(text: &str) -> Option<bool> {
+    match text {
+        "true" | "True" | "TRUE" => Some(true),
+        "false" | "False" | "FALSE" => Some(false),
+        _ => None,
+    }
 }
 
 fn error_at(at: &Marker, message: String) -> LocatedError {

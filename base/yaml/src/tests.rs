@@ -18,3 +18,14 @@ fn bytes_values_and_depth_are_limited() {
         assert!(matches!(documents(text, SETTINGS), Err(YamlError::TooLarge(_))), "{text}");
     }
 }
+
+#[test]
+fn a_special_space_that_breaks_the_syntax_is_named() {
+    for (text, line, name) in [
+        ("a:\u{a0}1\nb: 2\n", 1, "a no-break space (U+00A0)"),
+        ("a: 1\nb:\u{3000}2\nc: 3\n", 2, "a special space (U+3000)"),
+    ] {
+        let Err(YamlError::Syntax(error)) = documents(text, SETTINGS) else { panic!("{text:?} was read") };
+        assert!(error.message.contains(name) && (error.line, error.column) == (line, 3), "{error:?}");
+    }
+}

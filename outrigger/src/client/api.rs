@@ -37,10 +37,8 @@ pub(crate) struct ApiClient {
 /// One search request.
 pub(crate) struct SearchCall<'a> {
     pub(crate) query: &'a str,
-    pub(crate) since: Option<&'a str>,
-    pub(crate) start: Option<&'a str>,
-    pub(crate) end: Option<&'a str>,
-    pub(crate) tz: Option<&'a str>,
+    /// The parameters of the time range.
+    pub(crate) times: &'a [(&'static str, String)],
     pub(crate) limit: usize,
     pub(crate) cursor: Option<&'a str>,
     pub(crate) is_explained: bool,
@@ -110,12 +108,11 @@ impl ApiClient {
 
     pub(crate) async fn search(&self, call: &SearchCall<'_>) -> Result<Page, Failure> {
         let mut body = json!({ "q": call.query, "limit": call.limit });
-        let texts =
-            [("since", call.since), ("start", call.start), ("end", call.end), ("tz", call.tz), ("cursor", call.cursor)];
-        for (key, value) in texts {
-            if let Some(value) = value {
-                body[key] = json!(value);
-            }
+        for (key, value) in call.times {
+            body[*key] = json!(value);
+        }
+        if let Some(cursor) = call.cursor {
+            body["cursor"] = json!(cursor);
         }
         for (key, flag) in [("explain", call.is_explained), ("why", call.explains_no_results)] {
             if flag {

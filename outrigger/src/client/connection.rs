@@ -5,6 +5,8 @@
 
 use crate::config::OutriggerConfig;
 use crate::failure::Failure;
+use crate::zone;
+use collector::client::Zone;
 use service::tls::{ClientTlsFiles, IdentityFiles, TlsError};
 use std::ffi::OsString;
 use std::net::{IpAddr, SocketAddr};
@@ -12,6 +14,9 @@ use std::path::PathBuf;
 
 /// The default URL of a collector's HTTP API.
 pub(crate) const URL_DEFAULT: &str = "http://127.0.0.1:7070";
+
+/// The heading of the connection options in a command's help.
+pub(crate) const HEADING: &str = "Connection options";
 
 const URL_VARIABLE: &str = "OUTRIGGER_URL";
 const OTLP_VARIABLE: &str = "OUTRIGGER_OTLP_URL";
@@ -22,31 +27,34 @@ const CA_VARIABLE: &str = "OUTRIGGER_CA_FILE";
 const CERTIFICATE_VARIABLE: &str = "OUTRIGGER_CERTIFICATE_FILE";
 const KEY_VARIABLE: &str = "OUTRIGGER_KEY_FILE";
 
-/// The connection options.
+/// The options of every command that talks to a server.
 #[derive(Debug, Clone, Default, clap::Args)]
 pub(crate) struct ConnectionArgs {
     /// URL of the collector's HTTP API [default: http://127.0.0.1:7070] [env: OUTRIGGER_URL]
-    #[arg(long)]
+    #[arg(long, help_heading = HEADING)]
     pub(crate) url: Option<String>,
     /// File that contains the access token. Queries need the `query` scope; deletes and backups need `admin` [env:
     /// OUTRIGGER_TOKEN_FILE]
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = HEADING)]
     pub(crate) token_file: Option<PathBuf>,
     /// Tenant to use, if you have access to several; `_self` holds Outrigger's own telemetry [env: OUTRIGGER_TENANT]
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, value_name = "NAME", help_heading = HEADING)]
     pub(crate) tenant: Option<String>,
     /// Query only this deployment environment; `none` selects senders without one [env: OUTRIGGER_ENVIRONMENT]
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, value_name = "NAME", help_heading = HEADING)]
     pub(crate) environment: Option<String>,
     /// PEM file with the CA certificates to trust instead of the system's [env: OUTRIGGER_CA_FILE]
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = HEADING)]
     pub(crate) ca_file: Option<PathBuf>,
     /// PEM file with the client certificate, for mutual TLS [env: OUTRIGGER_CERTIFICATE_FILE]
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = HEADING)]
     pub(crate) certificate_file: Option<PathBuf>,
     /// PEM file with the client certificate's private key [env: OUTRIGGER_KEY_FILE]
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = HEADING)]
     pub(crate) key_file: Option<PathBuf>,
+    /// Time zone for reading and printing times, such as Asia/Seoul or +09:00 [default: UTC] [env: OUTRIGGER_TZ]
+    #[arg(long, value_name = "ZONE", allow_hyphen_values = true, value_parser = zone::parse, help_heading = zone::HEADING)]
+    pub(crate) tz: Option<Zone>,
 }
 
 /// The option of the commands that send telemetry.
@@ -159,10 +167,14 @@ impl Connection {
 
     /// True for an `http://` URL of this machine.
     fn is_plain_loopback(&self) -> bool {
+        self.is_loopback() && self.whole_url().starts_with("http://")
+    }
+
+    /// True for a URL of this machine.
+    pub(crate) fn is_loopback(&self) -> bool {
         let Ok(url) = self.whole_url().parse::<http::Uri>() else { return false };
         let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
-        let is_loopback = host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());
-        is_loopback && url.scheme_str() == Some("http")
+        host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
     }
 
     /// The TLS configuration from the given files.
@@ -193,6 +205,18 @@ impl Connection {
                 service::secret::shown(&self.url)
             ))),
         }
+    }
+}
+
+/// Replaces the help of the connection options, which is written for the collector.
+pub(crate) fn describe_for_bridge(arg: clap::Arg, url_help: String, scope: &str) -> clap::Arg {
+    match arg.get_id().as_str() {
+        "url" => arg.help(url_help),
+        "token_file" => {
+            arg.help(format!("File that contains an access token with the `{scope}` scope [env: {TOKEN_VARIABLE}]"))
+        }
+        "environment" => arg.hide(true),
+        _ => arg,
     }
 }
 

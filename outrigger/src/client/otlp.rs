@@ -4,7 +4,9 @@ use super::connection::{ConnectionArgs, OtlpArgs, URL_DEFAULT};
 use super::endpoint::{Endpoint, ServiceKind};
 use crate::failure::Failure;
 use bytes::Bytes;
+use collector::client::Status;
 use http::{HeaderMap, header};
+use serde_json::{Value, json};
 use std::time::Duration;
 
 /// The default address for OTLP over HTTP.
@@ -41,6 +43,12 @@ pub(crate) async fn otlp_endpoint(connection: &ConnectionArgs, otlp: &OtlpArgs) 
 pub(crate) fn pause_after(headers: &HeaderMap) -> Duration {
     let seconds = headers.get(header::RETRY_AFTER).and_then(|value| value.to_str().ok()?.trim().parse().ok());
     seconds.map_or(PAUSE, Duration::from_secs).clamp(PAUSE, PAUSE_MAX)
+}
+
+/// The body of an error response as JSON, also if it is in protobuf.
+pub(crate) fn refusal_from_body(body: &[u8]) -> Value {
+    let in_protobuf = Status::from_protobuf(body).map(|status| json!({ "message": status.message }));
+    serde_json::from_slice(body).or(in_protobuf).unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -4,8 +4,6 @@
 //! negated term in a search or delete. A query that begins with a minus must therefore follow `--`, and this file says
 //! so for all such commands. Options of a start must not precede a command.
 
-use super::CommandLine;
-use clap::CommandFactory;
 use clap::builder::StyledStr;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
@@ -24,16 +22,10 @@ pub(crate) fn explained(mut error: clap::Error, words: &[String]) -> clap::Error
                  after it: see outrigger {command} --help"
             );
             error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![StyledStr::from(tip)]));
-        } else if ["backup", "restore"].contains(&command.as_str()) {
-            let similar = ContextValue::String(format!("data {command}"));
+        } else if let Some((_, meant)) = OTHER_NAMES.iter().find(|(typed, _)| typed == command) {
+            let similar = ContextValue::String((*meant).to_owned());
             error.insert(ContextKind::SuggestedSubcommand, similar);
         }
-        return error;
-    }
-    if let Some(tip) = time_tip(&error) {
-        // The option that the parser finds similar has nothing to do with time.
-        error.remove(ContextKind::SuggestedArg);
-        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![StyledStr::from(tip)]));
         return error;
     }
     let Some(command) = command_with_query(&error) else { return error };
@@ -62,18 +54,9 @@ pub(crate) fn explained(mut error: clap::Error, words: &[String]) -> clap::Error
     error
 }
 
-/// Suggests `--end` to users who typed another tool's name for it.
-fn time_tip(error: &clap::Error) -> Option<String> {
-    let Some(ContextValue::String(found)) = error.get(ContextKind::InvalidArg) else { return None };
-    let is_end = error.kind() == ErrorKind::UnknownArgument && found.split('=').next() == Some("--until");
-    let (name, _) = suggested_command(error)?;
-    let command = name
-        .split(' ')
-        .skip(1)
-        .try_fold(CommandLine::command(), |command, word| command.find_subcommand(word).cloned())?;
-    let has_end = command.get_arguments().any(|argument| argument.get_long() == Some("end"));
-    (is_end && has_end).then(|| format!("use --end for the end of a range: {name} --start -2h --end -1h"))
-}
+/// What people type for a command whose name is not similar enough for the parser to suggest it.
+const OTHER_NAMES: [(&str, &str); 4] =
+    [("backup", "data backup"), ("restore", "data restore"), ("search", "logs"), ("spans", "traces")];
 
 /// Options of other tools that are conditions in our query language.
 const CONDITIONS: [&str; 8] = ["level", "severity", "service", "app", "host", "trace-id", "trace_id", "span-id"];

@@ -4,13 +4,14 @@ mod browse;
 mod client;
 
 use crate::client::api::{decode, encoded};
-use crate::client::connection::ConnectionArgs;
+use crate::client::connection::{ConnectionArgs, describe_for_bridge};
 use crate::failure::Failure;
+use crate::output::response::{JsonArgs, print};
 use crate::output::table::Table;
+use crate::output::times::millisecond_from_text;
 use cache_proxy::api_types::{BatchResponse, HotKeys, KeyCounts, Stats, TailLine};
 use clap::{Args, Subcommand};
 use client::CacheClient;
-use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use std::ops::ControlFlow;
 
@@ -30,7 +31,7 @@ pub(crate) enum CacheCommand {
     /// List keys by prefix, like folders
     Keys(browse::KeysArgs),
     /// Show a key of any type, with its time to live and its first elements
-    Show(browse::KeyArgs),
+    Show(browse::ShowArgs),
     /// Delete a key of any type
     Delete(browse::DeleteArgs),
     /// List the latest slow commands
@@ -44,6 +45,8 @@ pub(crate) enum CacheCommand {
 #[command(mut_args(describe_for_cache))]
 pub(crate) struct StatsArgs {
     #[command(flatten)]
+    output: JsonArgs,
+    #[command(flatten)]
     connection: ConnectionArgs,
 }
 
@@ -52,8 +55,10 @@ pub(crate) struct StatsArgs {
 #[command(mut_args(describe_for_cache))]
 pub(crate) struct HotArgs {
     /// Number of keys to list, up to 100
-    #[arg(long, default_value_t = 10)]
+    #[arg(short = 'n', long, default_value_t = 10)]
     limit: u8,
+    #[command(flatten)]
+    output: JsonArgs,
     #[command(flatten)]
     connection: ConnectionArgs,
 }
@@ -72,11 +77,10 @@ pub(crate) struct TailArgs {
     #[arg(long)]
     command: Option<String>,
     /// Exit after this many commands [default: run until Ctrl-C]
-    #[arg(long)]
+    #[arg(short = 'n', long)]
     limit: Option<u64>,
-    /// Print JSON, one object per line
-    #[arg(long)]
-    json: bool,
+    #[command(flatten)]
+    output: JsonArgs,
     #[command(flatten)]
     connection: ConnectionArgs,
 }
@@ -88,6 +92,8 @@ pub(crate) struct GetArgs {
     /// The full key, such as `user:7`
     key: String,
     #[command(flatten)]
+    output: JsonArgs,
+    #[command(flatten)]
     connection: ConnectionArgs,
 }
 
@@ -95,16 +101,20 @@ pub(crate) struct GetArgs {
 pub(crate) async fn run(command: CacheCommand) -> Result<(), Failure> {
     match command {
         CacheCommand::Stats(args) => {
-            crate::terminal::print(&stats_text(&post(&args.connection, "/v1/stats", &json!({})).await?))
+            let json = post(&args.connection, "/v1/stats", &json!({})).await?;
+            let stats: Stats = decode(&json)?;
+            print(&json, args.output.json, |_| stats_text(&stats))
         }
         CacheCommand::Hot(args) => {
-            let path = format!("/v1/hot?limit={}", args.limit);
-            crate::terminal::print(&hot_text(&post(&args.connection, &path, &json!({})).await?))
+            let json = post(&args.connection, &format!("/v1/hot?limit={}", args.limit), &json!({})).await?;
+            let keys: HotKeys = decode(&json)?;
+            print(&json, args.output.json, |_| hot_text(&keys))
         }
         CacheCommand::Get(args) => {
-            let BatchResponse::<Value> { mut values } =
-                post(&args.connection, "/v1/batch", &json!({ "get": [args.key] })).await?;
+            let json = post(&args.connection, "/v1/batch", &json!({ "get": [args.key] })).await?;
+            let BatchResponse::<Value> { mut values } = decode(json)?;
             match values.remove(&args.key).flatten() {
+                Some(value) if args.output.json => print(&value, true, |_| String::new()),
                 Some(Value::String(text)) => crate::terminal::print(&format!("{text}\n")),
                 None => Err(Failure::unavailable(format!("no string value found at key {:?}", args.key))),
                 Some(bytes) => crate::terminal::print(&format!("{bytes}\n")),
@@ -113,7 +123,7 @@ pub(crate) async fn run(command: CacheCommand) -> Result<(), Failure> {
         CacheCommand::Keys(args) => browse::keys(args).await,
         CacheCommand::Show(args) => browse::show(args).await,
         CacheCommand::Delete(args) => browse::delete(args).await,
-        CacheCommand::Slow(args) => browse::slow(&args.connection).await,
+        CacheCommand::Slow(args) => browse::slow(&args.connection, args.output).await,
         CacheCommand::Tail(args) => tail(&args).await,
     }
 }
@@ -128,27 +138,23 @@ async fn tail(args: &TailArgs) -> Result<(), Failure> {
     }
     client(&args.connection)?
         .follow(&path, |line| {
-            crate::terminal::print(&if args.json { format!("{line}\n") } else { tail_text(&decode(line)?) })?;
+            crate::terminal::print(&if args.output.json { format!("{line}\n") } else { tail_text(&decode(line)?) })?;
             left -= 1;
             Ok(if left == 0 { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
         })
         .await
 }
 
-async fn post<T: DeserializeOwned>(connection: &ConnectionArgs, path: &str, body: &Value) -> Result<T, Failure> {
-    decode(client(connection)?.post(path, body).await?)
+async fn post(connection: &ConnectionArgs, path: &str, body: &Value) -> Result<Value, Failure> {
+    client(connection)?.post(path, body).await
 }
 
-/// Replaces the help of the connection options, which is written for the collector.
 fn describe_for_cache(arg: clap::Arg) -> clap::Arg {
-    match arg.get_id().as_str() {
-        "url" => arg.help(format!("URL of the cache-proxy's HTTP API [default: {URL_DEFAULT}] [env: {URL_VARIABLE}]")),
-        "token_file" => {
-            arg.help("File that contains an access token with the `cache` scope [env: OUTRIGGER_TOKEN_FILE]")
-        }
-        "environment" => arg.hide(true),
-        _ => arg,
-    }
+    describe_for_bridge(
+        arg,
+        format!("URL of the cache-proxy's HTTP API [default: {URL_DEFAULT}] [env: {URL_VARIABLE}]"),
+        "cache",
+    )
 }
 
 fn client(connection: &ConnectionArgs) -> Result<CacheClient, Failure> {
@@ -201,14 +207,14 @@ fn hot_text(response: &HotKeys) -> String {
 fn tail_text(line: &TailLine) -> String {
     let [time, service, command, outcome, key] =
         [&line.time, &line.service, &line.command, &line.outcome, &line.key].map(|text| service::escape::escaped(text));
+    let time = millisecond_from_text(&time);
     let time = time.split_once('T').map_or(&*time, |(_, time)| time);
     let millis = line.took_us as f64 / 1_000.0;
     let left_out = line.left_out.map_or_else(String::new, |count| format!("... {count} more\n"));
     let service = if service.is_empty() { "-" } else { &service };
     // The widths are fixed, because each line is printed before the next one is known.
     format!(
-        "{left_out}{:<15.15}  {service:<12}  {:<8}  {outcome:<9}  {millis:>9.3}ms  {key}\n",
-        time.trim_end_matches('Z'),
+        "{left_out}{time:<12.12}  {service:<12}  {:<8}  {outcome:<9}  {millis:>9.3}ms  {key}\n",
         command.to_uppercase(),
     )
 }

@@ -3,11 +3,12 @@
 use crate::client::api::decode;
 use crate::client::connection::ConnectionArgs;
 use crate::client::queries::get;
-use crate::client::times::TimesArgs;
+use crate::client::times::{TimesArgs, moment};
 use crate::failure::Failure;
-use crate::output::response::{note_cut_short, print};
+use crate::output::follow_up::shell_word;
+use crate::output::response::{JsonArgs, note_cut_short, print};
 use crate::output::table::Table;
-use crate::output::values::{duration, quoted};
+use crate::output::values::duration;
 use crate::terminal::text::escaped;
 use crate::terminal::{columns, note};
 use api_types::compare::{Compared, FieldCondition, SideCounts};
@@ -39,9 +40,8 @@ pub(crate) struct CompareArgs {
     /// Maximum number of values in each table
     #[arg(short = 'n', long, default_value_t = 10)]
     limit: usize,
-    /// Print the result as JSON
-    #[arg(long)]
-    json: bool,
+    #[command(flatten)]
+    output: JsonArgs,
     #[command(flatten)]
     connection: ConnectionArgs,
 }
@@ -62,8 +62,8 @@ pub(crate) async fn run(args: CompareArgs) -> Result<(), Failure> {
     let given = [
         ("q", args.among.clone()),
         ("selected", args.selected.clone()),
-        ("selected_start", args.from),
-        ("selected_end", args.to),
+        ("selected_start", args.from.as_deref().map(moment)),
+        ("selected_end", args.to.as_deref().map(moment)),
         ("slowest", args.slowest.then(|| "true".to_owned())),
         ("limit", Some(args.limit.to_string())),
     ];
@@ -73,7 +73,7 @@ pub(crate) async fn run(args: CompareArgs) -> Result<(), Failure> {
     let query = args.among.xor(args.selected).unwrap_or_default();
     let json = get(&args.connection.resolve(), path, &parameters, &query).await?;
     let response: Compared = decode(&json)?;
-    print(&json, args.json, |_| report(&response, noun))?;
+    print(&json, args.output.json, |_| report(&response, noun))?;
     if response.has_more_operations {
         note_cut_short(
             "a service has too many operations to examine all for slow spans; narrow the search with --among",
@@ -82,7 +82,7 @@ pub(crate) async fn run(args: CompareArgs) -> Result<(), Failure> {
     if let Some(operation) = &response.main_operation {
         note(&format!(
             "the selection is mostly one operation or service; to compare within it, use --among {}",
-            quoted(&escaped(&operation.q))
+            shell_word(&operation.q)
         ));
     }
     Ok(())

@@ -3,8 +3,10 @@
 use crate::client::api::{ApiClient, decode, encoded};
 use crate::client::connection::{Connection, ConnectionArgs};
 use crate::failure::Failure;
+use crate::output::follow_up::FollowUp;
+use crate::output::response::JsonArgs;
 use crate::output::table::table;
-use crate::output::values::second;
+use crate::output::times::second;
 use crate::terminal::print;
 use crate::terminal::text::escaped;
 use collector::{
@@ -19,9 +21,8 @@ use std::path::PathBuf;
 pub(crate) enum DashboardsCommand {
     /// List the dashboards, and any errors in provisioned files
     List {
-        /// Print the response as JSON
-        #[arg(long)]
-        json: bool,
+        #[command(flatten)]
+        output: JsonArgs,
         #[command(flatten)]
         connection: ConnectionArgs,
     },
@@ -29,19 +30,14 @@ pub(crate) enum DashboardsCommand {
     Show {
         /// Name of the dashboard
         name: String,
-        /// Print the response as JSON
-        #[arg(long)]
-        json: bool,
+        #[command(flatten)]
+        output: JsonArgs,
         #[command(flatten)]
         connection: ConnectionArgs,
     },
     /// Create or replace dashboards from YAML files
-    ///
-    /// Example: outrigger dashboards apply checkout.yaml
     Apply(ApplyArgs),
     /// Print a dashboard as YAML, or as JSON for Grafana
-    ///
-    /// Example: outrigger dashboards export Checkout --format grafana > checkout.json
     Export {
         /// Name of the dashboard
         name: String,
@@ -82,13 +78,13 @@ pub(crate) struct ApplyArgs {
 /// `outrigger dashboards`
 pub(crate) async fn run(command: DashboardsCommand) -> Result<(), Failure> {
     match command {
-        DashboardsCommand::List { json, connection } => {
+        DashboardsCommand::List { output, connection } => {
             let response = client(&connection.resolve(), "")?.get("").await?;
-            if json { print(&format!("{response}\n")) } else { list(decode(response)?) }
+            if output.json { print(&format!("{response}\n")) } else { list(decode(response)?) }
         }
-        DashboardsCommand::Show { name, json, connection } => {
+        DashboardsCommand::Show { name, output, connection } => {
             let response = client(&connection.resolve(), &format!("/show?name={}", encoded(&name)))?.get("").await?;
-            print(&if json { format!("{response}\n") } else { described(decode(response)?) })
+            print(&if output.json { format!("{response}\n") } else { described(decode(response)?) })
         }
         DashboardsCommand::Apply(args) => apply(args).await,
         DashboardsCommand::Export { name, format, connection } => {
@@ -116,7 +112,8 @@ fn list(DashboardList { dashboards, problems }: DashboardList) -> Result<(), Fai
         eprintln!("warning: {}", escaped(&problem));
     }
     if dashboards.is_empty() {
-        eprintln!("there are no dashboards; pin a chart in the web UI, or run `outrigger dashboards apply FILE`");
+        let apply = FollowUp::new("dashboards apply").argument("FILE");
+        eprintln!("there are no dashboards; pin a chart in the web UI, or run `{apply}`");
     }
     let rows = dashboards.iter().map(|dashboard| {
         let DashboardSummary { name, panels, since, environment, .. } = dashboard;

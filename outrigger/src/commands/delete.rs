@@ -4,8 +4,10 @@
 
 use crate::client::api::{ApiClient, decode};
 use crate::client::connection::ConnectionArgs;
+use crate::client::times::{TimesArgs, since_help};
 use crate::failure::Failure;
 use crate::output::response::incomplete_text;
+use crate::output::times::second;
 use crate::plural::counted;
 use api_types::delete::{DeleteResponse, SeriesDeleteResponse};
 use clap::Subcommand;
@@ -13,20 +15,14 @@ use serde_json::{Value, json};
 
 /// Delete the records that match a query.
 #[derive(Debug, clap::Args)]
+#[command(mut_arg("since", |since| since.help(since_help("all time"))))]
 #[command(group = clap::ArgGroup::new("what").required(true).args(["dry_run", "yes"]))]
 pub(crate) struct DeleteArgs {
     /// What to delete: a query for logs and spans ('user_id:4711', or '*' for all), or a selector for metrics
     /// ('up{job="test"}'). Put '--' before a query that starts with a minus
     query: String,
-    /// Delete only data from the last 15m, 6h, 7d and so on [default: all time]
-    #[arg(long, conflicts_with_all = ["start", "end"])]
-    since: Option<String>,
-    /// Start of the time range (inclusive): RFC 3339, or relative such as -2h
-    #[arg(long, allow_hyphen_values = true)]
-    start: Option<String>,
-    /// End of the time range (exclusive), in the same format as --start
-    #[arg(long, allow_hyphen_values = true)]
-    end: Option<String>,
+    #[command(flatten)]
+    times: TimesArgs,
     /// Count the matches without deleting anything
     #[arg(long)]
     dry_run: bool,
@@ -74,8 +70,7 @@ pub(crate) async fn run(command: DeleteCommand) -> Result<(), Failure> {
 
 async fn delete_series(args: &DeleteArgs) -> Result<(), Failure> {
     let client = ApiClient::from_connection(&args.connection.resolve(), "/api/v1/metrics/delete")?;
-    let body =
-        json!({ "q": args.query, "dry_run": args.dry_run, "since": args.since, "start": args.start, "end": args.end });
+    let body = with_range(json!({ "q": args.query, "dry_run": args.dry_run }), &args.times);
     let response: SeriesDeleteResponse = decode(client.post(&body, &args.query).await?)?;
     for note in &response.notes {
         eprintln!("note: {note}");
@@ -93,11 +88,12 @@ fn is_whole(response: &DeleteResponse) -> bool {
 }
 
 fn body_from_args(args: &DeleteArgs) -> Value {
-    let mut body = json!({ "q": args.query, "dry_run": args.dry_run, "partial": args.in_steps });
-    for (key, value) in [("since", &args.since), ("start", &args.start), ("end", &args.end)] {
-        if let Some(value) = value {
-            body[key] = json!(value);
-        }
+    with_range(json!({ "q": args.query, "dry_run": args.dry_run, "partial": args.in_steps }), &args.times)
+}
+
+fn with_range(mut body: Value, times: &TimesArgs) -> Value {
+    for (key, value) in times.given_parameters() {
+        body[key] = json!(value);
     }
     body
 }
@@ -110,7 +106,7 @@ fn dry_run_text(response: &DeleteResponse) -> Result<String, Failure> {
         return Err(Failure::unavailable(text));
     }
     let span = match (response.oldest, response.newest) {
-        (Some(oldest), Some(newest)) => format!(", from {oldest} to {newest}"),
+        (Some(oldest), Some(newest)) => format!(", from {} to {}", second(oldest), second(newest)),
         _ => String::new(),
     };
     Ok(format!("{} matched{span}; nothing was deleted\n", counted(matched, "record")))
@@ -122,6 +118,7 @@ pub(crate) enum DeleteCommand {
     /// Delete log records that match a query; they are hidden immediately and removed from disk within minutes
     Logs(DeleteArgs),
     /// Delete spans that match a query; they are hidden immediately and removed from disk within minutes
+    #[command(visible_alias = "traces")]
     Spans(DeleteArgs),
     /// Delete the samples and exemplars of series that match a selector
     #[command(visible_alias = "series")]

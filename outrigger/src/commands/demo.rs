@@ -11,10 +11,11 @@ mod tour;
 use crate::client::connection::{ConnectionArgs, OtlpArgs};
 use crate::client::otlp::otlp_endpoint;
 use crate::failure::Failure;
+use crate::output::follow_up::FollowUp;
 use crate::signals::Signals;
 use crate::terminal::note;
 use basics::Timestamp;
-use sender::{Counts, Path, Sender};
+use sender::{Body, Counts, Path, Sender};
 use shop::incident::{HOUR, Incident, Incidents, MINUTE};
 use shop::{Emitted, Shop};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -24,6 +25,8 @@ use tour::Tour;
 const BATCH: usize = 2_000;
 /// How often the running shop sends its telemetry.
 const INTERVAL: Duration = Duration::from_secs(1);
+/// How long a demo that is stopped tries to send its last record.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Send the telemetry of a small demo shop: an hour of traces, logs and metrics with incidents to find, then more
 /// until Ctrl-C.
@@ -77,15 +80,17 @@ pub(crate) async fn run(args: DemoArgs) -> Result<(), Failure> {
         samples: Counts::default(),
     };
     live.send_until(HOUR).await?;
-    let tour = Tour { opened, url: &connection.url, typed_url: args.connection.url.as_deref() };
+    if args.once {
+        live.mark_shutdown().await?;
+    }
+    let tour = Tour { opened, url: &connection.url };
     crate::terminal::print(&format!("{}\n{}", live.account(), tour.text(incidents)))?;
     if args.once {
         return Ok(());
     }
     let mut signals = Signals::listen()?;
-    note(
-        "to see what the incidents cost in error budget, run `outrigger slo add checkout 99.9` and open the SLOs page",
-    );
+    let add = FollowUp::new("slo add").argument("checkout").argument("99.9");
+    note(&format!("to see what the incidents cost in error budget, run `{add}` and open the SLOs page"));
     note("sending live traffic; press Ctrl-C to stop");
     let mut tick = tokio::time::interval(INTERVAL);
     loop {
@@ -98,6 +103,10 @@ pub(crate) async fn run(args: DemoArgs) -> Result<(), Failure> {
             _ = signals.next() => break,
             sent = send => sent?,
         }
+    }
+    // The server may be the reason why the demo is stopped.
+    if !matches!(tokio::time::timeout(SHUTDOWN_TIMEOUT, live.mark_shutdown()).await, Ok(Ok(()))) {
+        note("the server was not told that the shop has closed, and may open an incident");
     }
     note(&live.account());
     Ok(())
@@ -139,17 +148,28 @@ impl Live {
             known.number_builds(lifetime);
         }
         for spans in known.spans.chunks(BATCH) {
-            let sent = self.sender.send(Path::Traces, &otlp::spans(spans, self.opened), spans.len()).await?;
+            let sent =
+                self.sender.send(Path::Traces, Body::protobuf(otlp::spans(spans, self.opened)), spans.len()).await?;
             self.spans.add(sent);
         }
         for records in known.records.chunks(BATCH) {
-            let sent = self.sender.send(Path::Logs, &otlp::records(records, self.opened), records.len()).await?;
+            let sent = self
+                .sender
+                .send(Path::Logs, Body::protobuf(otlp::records(records, self.opened)), records.len())
+                .await?;
             self.records.add(sent);
         }
         let events = otlp::events(&known.events, self.opened);
-        self.records.add(self.sender.send(Path::Logs, &events, known.events.len()).await?);
+        self.records.add(self.sender.send(Path::Logs, Body::json(&events), known.events.len()).await?);
         let (body, count) = otlp::metrics(&known, self.opened);
-        self.samples.add(self.sender.send(Path::Metrics, &body, count).await?);
+        self.samples.add(self.sender.send(Path::Metrics, Body::json(&body), count).await?);
+        Ok(())
+    }
+
+    /// Says that the shop closes on purpose, so that its silence opens no incident.
+    async fn mark_shutdown(&mut self) -> Result<(), Failure> {
+        let sent = self.sender.send(Path::Logs, Body::json(&otlp::shutdown(now()?)), 1).await?;
+        self.records.add(sent);
         Ok(())
     }
 

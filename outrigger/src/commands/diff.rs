@@ -3,10 +3,10 @@
 use crate::client::api::{ApiClient, decode};
 use crate::client::connection::{Connection, ConnectionArgs};
 use crate::client::queries::get;
-use crate::client::times::TimesArgs;
+use crate::client::times::{TimesArgs, moment};
 use crate::failure::Failure;
 use crate::output::report::{Format, Report};
-use crate::output::response::{incomplete_text, print};
+use crate::output::response::{JsonArgs, incomplete_text, print};
 use crate::terminal::text::escaped;
 use api_types::completeness::MISSING;
 use api_types::gate::{Diff, DiffSides, Side, SideResponse, SideStats};
@@ -41,9 +41,8 @@ pub(crate) struct DiffArgs {
     /// Attribute that holds the version [default: service.version]
     #[arg(long, value_name = "KEY")]
     field: Option<String>,
-    /// Print the result as JSON
-    #[arg(long)]
-    json: bool,
+    #[command(flatten)]
+    output: JsonArgs,
     #[command(flatten)]
     connection: ConnectionArgs,
 }
@@ -67,7 +66,7 @@ pub(crate) async fn run(args: DiffArgs) -> Result<(), Failure> {
         }
     };
     let old_times = match args.against_start.clone().zip(args.against_end.clone()) {
-        Some((start, end)) => vec![("start", start), ("end", end)],
+        Some((start, end)) => vec![("start", moment(&start)), ("end", moment(&end))],
         None => args.times.parameters(),
     };
     let new = fetch_side(&args, &new_connection, args.version.as_ref(), args.times.parameters()).await?;
@@ -88,7 +87,7 @@ pub(crate) async fn run(args: DiffArgs) -> Result<(), Failure> {
     if let Some(fields) = json.as_object_mut() {
         fields.extend([("new".to_owned(), new.json), ("old".to_owned(), old.json)]);
     }
-    print(&json, args.json, |_| report.shown(Format::Text))
+    print(&json, args.output.json, |_| report.shown(Format::Text))
 }
 
 struct FetchedSide {

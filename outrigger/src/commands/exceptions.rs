@@ -5,9 +5,11 @@ use crate::client::connection::ConnectionArgs;
 use crate::client::queries::get;
 use crate::client::times::TimesArgs;
 use crate::failure::Failure;
-use crate::output::response::print;
+use crate::output::follow_up::FollowUp;
+use crate::output::response::{JsonArgs, print};
 use crate::output::table::Table;
-use crate::output::values::{SHOWN_ID_LENGTH, quoted, second};
+use crate::output::times::second;
+use crate::output::values::SHOWN_ID_LENGTH;
 use crate::terminal::text::escaped;
 use crate::terminal::{columns, note};
 use api_types::exceptions::{ExceptionDecision, ExceptionGroup, Exceptions};
@@ -50,9 +52,8 @@ pub(crate) struct ExceptionsArgs {
     /// Maximum number of groups, up to 500
     #[arg(short = 'n', long, default_value_t = 20)]
     limit: usize,
-    /// Print the response as JSON
-    #[arg(long, conflicts_with = "id")]
-    json: bool,
+    #[command(flatten)]
+    output: JsonArgs,
     #[command(flatten)]
     connection: ConnectionArgs,
 }
@@ -75,7 +76,7 @@ async fn list(args: &ExceptionsArgs, mut parameters: Vec<(&str, String)>) -> Res
     }
     let json = get(&args.connection.resolve(), PATH, &parameters, "").await?;
     let Exceptions { groups, total, counts, absent, problem, .. } = decode(&json)?;
-    print(&json, args.json, |_| table(&groups, &absent))?;
+    print(&json, args.output.json, |_| table(&groups, &absent))?;
     if let Some(problem) = problem {
         note(&escaped(&problem));
     }
@@ -116,6 +117,7 @@ async fn run_for_group(args: &ExceptionsArgs, id: &str, mut parameters: Vec<(&st
     let (action, done) = match (args.resolve, args.ignore) {
         (true, _) => ("resolve", "resolved"),
         (_, true) => ("ignore", "ignored"),
+        (false, false) if args.output.json => return print(&json!(group), true, |_| String::new()),
         (false, false) => return print(&json, false, |_| details(group)),
     };
     ApiClient::from_connection(&args.connection.resolve(), &format!("{PATH}/{action}"))?.post(&body, "").await?;
@@ -144,7 +146,8 @@ fn only_match<T>(mut matches: Vec<T>, id: &str) -> Result<T, Failure> {
     if matches.len() > 1 {
         return Err(Failure::usage(format!("several exceptions have an id that begins with {id:?}; give more digits")));
     }
-    let message = format!("no exception with the id {id:?} in this time range; list them with `outrigger exceptions`");
+    let list = FollowUp::new("exceptions").in_same_range();
+    let message = format!("no exception with the id {id:?} in this time range; list them with `{list}`");
     matches.pop().ok_or_else(|| Failure::usage(message))
 }
 
@@ -219,8 +222,9 @@ fn details(group: &ExceptionGroup) -> String {
         text += &format!("{} {}\n", if is_thrown_here { '>' } else { ' ' }, escaped(&line.replace('\t', "    ")));
     }
     let searches = [("logs", &group.q_logs), ("traces", &group.q_spans)];
-    let searches =
-        searches.into_iter().filter_map(|(name, query)| Some(format!("{name} {}", quoted(&escaped(query.as_ref()?)))));
-    let commands = example.trace_id.iter().map(|id| format!("trace {}", escaped(id))).chain(searches);
-    commands.fold(text + "\n", |text, command| format!("{text}outrigger {command}\n"))
+    let searches = searches
+        .into_iter()
+        .filter_map(|(name, query)| Some(FollowUp::new(name).in_same_range().argument(query.as_ref()?)));
+    let commands = example.trace_id.iter().map(|id| FollowUp::new("trace").argument(id)).chain(searches);
+    commands.fold(text + "\n", |text, command| format!("{text}{command}\n"))
 }

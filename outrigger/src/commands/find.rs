@@ -1,11 +1,12 @@
 //! `outrigger find`: finds anything that has a name, and shows the command that opens it.
 
 use crate::client::api::decode;
-use crate::client::connection::ConnectionArgs;
+use crate::client::connection::{Connection, ConnectionArgs, URL_DEFAULT};
 use crate::client::queries::get;
 use crate::failure::Failure;
+use crate::output::follow_up::FollowUp;
+use crate::output::response::JsonArgs;
 use crate::output::table::Table;
-use crate::output::values::quoted;
 use crate::terminal::note;
 use crate::terminal::text::{escaped, json_line};
 use api_types::names::{NameHit, NameHitKind, Names, NamesCutShort};
@@ -29,9 +30,8 @@ pub(crate) struct FindArgs {
     /// Maximum number of results
     #[arg(short = 'n', long, default_value_t = 10)]
     limit: usize,
-    /// Print the response as JSON
-    #[arg(long)]
-    json: bool,
+    #[command(flatten)]
+    output: JsonArgs,
     #[command(flatten)]
     connection: ConnectionArgs,
 }
@@ -53,11 +53,17 @@ pub(crate) async fn run(args: FindArgs) -> Result<(), Failure> {
             break (response, json);
         }
     };
-    let url = args.connection.url.as_deref().map_or_else(String::new, |url| format!(" --url {}", quoted(url)));
     let names = &response.names;
-    crate::terminal::print(&if args.json { json_line(&json, io::stdout().is_terminal()) } else { shown(names, &url) })?;
+    crate::terminal::print(&if args.output.json {
+        json_line(&json, io::stdout().is_terminal())
+    } else {
+        shown(names, &connection)
+    })?;
     if names.is_empty() {
-        note("no name matches; to search the text of records, use `outrigger logs`");
+        note(&format!(
+            "no name matches; to search the text of records, use `{}`",
+            FollowUp::new("logs").argument(&text)
+        ));
     }
     if let Some(reason) = missing(&response) {
         crate::output::response::note_cut_short(&format!("names may be missing: {reason}"));
@@ -65,20 +71,19 @@ pub(crate) async fn run(args: FindArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The table. `options` are added to each command that queries the collector.
-fn shown(names: &[NameHit], options: &str) -> String {
+fn shown(names: &[NameHit], connection: &Connection) -> String {
     if names.is_empty() {
         return String::new();
     }
-    Table::new(names.iter().map(|hit| table_row(options, hit)))
+    Table::new(names.iter().map(|hit| table_row(connection, hit)))
         .header(["kind", "name", "details", "open with"])
         .to_string()
 }
 
 /// Returns the cells of the table for one name.
-fn table_row(options: &str, hit: &NameHit) -> [String; 4] {
+fn table_row(connection: &Connection, hit: &NameHit) -> [String; 4] {
     let kind = json!(hit.kind).as_str().unwrap_or_default().to_owned();
-    [kind, hit.name.clone(), about(hit), command(hit, options)]
+    [kind, hit.name.clone(), about(hit), command(hit, connection)]
 }
 
 fn about(hit: &NameHit) -> String {
@@ -92,18 +97,21 @@ fn about(hit: &NameHit) -> String {
     }
 }
 
-fn command(hit: &NameHit, options: &str) -> String {
-    let name = quoted(&hit.name);
+fn command(hit: &NameHit, connection: &Connection) -> String {
+    // The bridges of another collector are not at the default addresses, but its web UI reaches them.
+    let url = connection.whole_url();
     match (hit.kind, hit.queries.first()) {
-        (NameHitKind::Topic, _) => format!("outrigger queue tail {name}"),
-        (NameHitKind::Namespace, _) => format!("outrigger cache tail --namespace {name}"),
+        (NameHitKind::Topic, _) if url != URL_DEFAULT => format!("{url}/ui/queues"),
+        (NameHitKind::Namespace, _) if url != URL_DEFAULT => format!("{url}/ui/caches"),
+        (NameHitKind::Topic, _) => FollowUp::for_bridge("queue tail").argument(&hit.name).to_string(),
+        (NameHitKind::Namespace, _) => FollowUp::for_bridge("cache tail").option("namespace", &hit.name).to_string(),
         (_, Some(query)) => {
             let command = match query.signal.as_str() {
                 "spans" => "traces",
                 "metrics" => "metrics",
                 _ => "logs",
             };
-            format!("outrigger {command}{options} {}", quoted(&query.q))
+            FollowUp::new(command).argument(&query.q).to_string()
         }
         (_, None) => String::new(),
     }

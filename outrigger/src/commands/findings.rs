@@ -1,15 +1,18 @@
 //! `outrigger findings`: shows what is wrong, where, and since when, without needing a query.
 //!
-//! Each finding ends with the command that shows its records.
+//! An incident is shown by the finding that is nearest to its cause. Each finding ends with the command that shows its records.
 
 use crate::client::api::decode;
 use crate::client::connection::ConnectionArgs;
 use crate::client::queries::get;
 use crate::client::times::TimesArgs;
 use crate::failure::Failure;
+use crate::output::follow_up::FollowUp;
 use crate::output::proxies;
-use crate::output::response::print;
-use crate::output::values::{duration, quoted, second};
+use crate::output::response::{JsonArgs, print};
+use crate::output::times::second;
+use crate::output::values::duration;
+use crate::plural::counted;
 use crate::terminal::note;
 use crate::terminal::text::{escaped, uncoloured};
 use api_types::findings::{Fault, FaultDetail, FaultStats, Findings, NewPattern, SharedAttribute};
@@ -25,9 +28,11 @@ pub(crate) struct FindingsArgs {
     /// Maximum number of findings of each kind
     #[arg(short = 'n', long)]
     limit: Option<usize>,
-    /// Print the result as JSON
+    /// Also show the symptoms of each incident
     #[arg(long)]
-    json: bool,
+    all: bool,
+    #[command(flatten)]
+    output: JsonArgs,
     #[command(flatten)]
     connection: ConnectionArgs,
 }
@@ -37,16 +42,19 @@ pub(crate) async fn run(args: FindingsArgs) -> Result<(), Failure> {
     let mut parameters = args.times.parameters();
     parameters.extend(args.limit.map(|limit| ("limit", limit.to_string())));
     let json = get(&args.connection.resolve(), "/api/v1/findings", &parameters, "").await?;
-    let typed = args.connection.url.as_deref().map_or_else(String::new, |url| format!(" --url {}", quoted(url)));
     let response: Findings = decode(&json)?;
-    print(&json, args.json, |_| shown(&response, &typed))?;
+    print(&json, args.output.json, |_| shown(&response, args.all))?;
     let is_empty = response.faults.is_empty() && response.patterns.is_empty() && response.releases.is_empty();
     if is_empty && response.effort.cut_short.reason().is_none() {
-        note(match response.effort.scanned {
-            // The first seconds of a store are not scanned, so zero does not mean that it is empty.
-            0 => "no findings: not enough data in this time range; `outrigger demo` sends sample data",
-            _ => "no findings: nothing got worse, or there is no earlier data to compare with",
-        });
+        // The first seconds of a store are not scanned, so zero does not mean that it is empty.
+        if response.effort.scanned == 0 {
+            note(&format!(
+                "no findings: not enough data in this time range; `{}` sends sample data",
+                FollowUp::new("demo")
+            ));
+        } else {
+            note("no findings: nothing got worse, or there is no earlier data to compare with");
+        }
     }
     if response.has_more {
         note("there may be more findings; -n 50 shows up to 50 of each kind");
@@ -54,8 +62,8 @@ pub(crate) async fn run(args: FindingsArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// All findings as text. `options` are added to each command.
-fn shown(response: &Findings, options: &str) -> String {
+/// One block for each incident, or with `has_symptoms` one for each finding.
+fn shown(response: &Findings, has_symptoms: bool) -> String {
     let mut text = String::new();
     let end = response.range.end;
     // The findings of an older incident file have no incidents.
@@ -65,20 +73,23 @@ fn shown(response: &Findings, options: &str) -> String {
             .faults
             .iter()
             .filter(|fault| fault.incident == id)
-            .map(|finding| (&finding.id, fault(finding, end, options)));
+            .map(|finding| (&finding.id, fault(finding, end)));
         let patterns = response.patterns.iter().filter(|pattern| pattern.incident == id);
-        let mut all: Vec<_> =
-            faults.chain(patterns.map(|finding| (&finding.id, pattern(finding, end, options)))).collect();
+        let mut all: Vec<_> = faults.chain(patterns.map(|finding| (&finding.id, pattern(finding, end)))).collect();
         all.sort_by_key(|(id, _)| incident.is_some_and(|incident| incident.finding != **id));
+        if incident.is_some() && !has_symptoms && all.len() > 1 {
+            let symptoms = counted(all.len() - 1, "symptom");
+            all.truncate(1);
+            let (_, lines) = &mut all[0];
+            lines.insert(lines.len() - 1, format!("  {symptoms} not shown; see --all"));
+        }
         for (index, (_, mut lines)) in all.into_iter().enumerate() {
             if let Some(incident) = incident {
                 if let Some(environment) = &incident.environment {
                     lines[0].insert_str(0, &format!("[{}] ", escaped(environment)));
                 }
-                let open = format!(
-                    "  open until it recovers; to close it now: outrigger incident close {}{options}",
-                    quoted(&escaped(id))
-                );
+                let close = FollowUp::new("incident close").argument(id);
+                let open = format!("  open until it recovers; to close it now: {close}");
                 let dismissed = incident.is_dismissed.then(|| "  closed without a recovery".to_owned());
                 let related = format!("  part of the incident at {}", escaped(&incident.service));
                 lines.splice(
@@ -109,7 +120,7 @@ fn push_paragraph(text: &mut String, lines: Vec<String>) {
     }
 }
 
-fn fault(fault: &Fault, end: Time, options: &str) -> Vec<String> {
+fn fault(fault: &Fault, end: Time) -> Vec<String> {
     let mut lines = match fault.kind.as_str() {
         "failure" | "delay" => failure_or_delay(fault),
         _ => vec![format!("{} {}", escaped(&uncoloured(&fault.title)), times(fault.since, fault.until))],
@@ -139,15 +150,14 @@ fn fault(fault: &Fault, end: Time, options: &str) -> Vec<String> {
     } else if start.timestamp() != fault.since.timestamp() {
         lines.push(format!("  counted from {}", second(start)));
     }
-    if let Some(command) = fault.infrastructure.as_ref().and_then(|facts| infrastructure_command(facts, start, options))
-    {
+    if let Some(command) = fault.infrastructure.as_ref().and_then(|facts| infrastructure_command(facts, start)) {
         lines.push(command);
         return lines;
     }
     lines.push(match fault.detail.as_ref().map(|detail| (detail.kind.as_str(), &detail.q)) {
-        Some(("metric", query)) => format!("  outrigger metrics{options} {}", quoted(&escaped(query))),
-        Some(("sent", query)) => command("traces", query, start, until, end, options),
-        _ => command("traces", &fault.q, start, until, end, options),
+        Some(("metric", query)) => format!("  {}", FollowUp::new("metrics").in_same_range().argument(query)),
+        Some(("sent", query)) => command("traces", query, start, until, end),
+        _ => command("traces", &fault.q, start, until, end),
     });
     lines
 }
@@ -228,7 +238,7 @@ fn failure_or_delay(fault: &Fault) -> Vec<String> {
     lines
 }
 
-fn pattern(pattern: &NewPattern, end: Time, options: &str) -> Vec<String> {
+fn pattern(pattern: &NewPattern, end: Time) -> Vec<String> {
     let news = if pattern.returned_in.is_some() { "resolved exception is back: " } else { "" };
     let is_in_spans = pattern.returned_in.as_deref() == Some("spans");
     let verb = if is_in_spans { "recorded" } else { "logged" };
@@ -246,7 +256,6 @@ fn pattern(pattern: &NewPattern, end: Time, options: &str) -> Vec<String> {
         pattern.counted.as_ref().map_or(pattern.since, |counted| counted.start),
         pattern.until,
         end,
-        options,
     ));
     lines
 }
@@ -261,21 +270,21 @@ fn attribute(field: &str, value: &str) -> String {
 }
 
 /// The command that shows the host or the workload of a finding; `None` for a claim that no known pod mounts.
-fn infrastructure_command(facts: &ProblemFacts, start: Time, options: &str) -> Option<String> {
-    let name = quoted(&escaped(&facts.object_name));
-    let object = match facts.object_kind.as_str() {
+fn infrastructure_command(facts: &ProblemFacts, start: Time) -> Option<String> {
+    let command = FollowUp::new("infrastructure").option("start", second(start));
+    let command = match facts.object_kind.as_str() {
         "Volume" => return None,
-        "Host" => format!("--host {name}"),
-        _ => format!("--workload {name} --namespace {}", quoted(&escaped(&facts.namespace))),
+        "Host" => command.option("host", &facts.object_name),
+        _ => command.option("workload", &facts.object_name).option("namespace", &facts.namespace),
     };
-    Some(format!("  outrigger infrastructure --start {}{options} {object}", second(start)))
+    Some(format!("  {command}"))
 }
 
 /// The command that shows the records of a finding.
-fn command(name: &str, query: &str, start: Time, until: Option<Time>, end: Time, options: &str) -> String {
+fn command(name: &str, query: &str, start: Time, until: Option<Time>, end: Time) -> String {
     // The end of a range is exclusive.
     let end = until.map_or(end.timestamp(), |last| last.timestamp().saturating_add(Duration::from_nanos(1)));
-    format!("  outrigger {name} --start {start} --end {end}{options} {}", quoted(&escaped(query)))
+    format!("  {}", FollowUp::new(name).option("start", start).option("end", end).argument(query))
 }
 
 fn times(since: Time, until: Option<Time>) -> String {

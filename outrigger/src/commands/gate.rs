@@ -5,9 +5,10 @@
 use crate::client::api::decode;
 use crate::client::connection::{Connection, ConnectionArgs};
 use crate::client::queries::get;
+use crate::client::times::moment;
 use crate::failure::Failure;
 use crate::output::report::{self, Format, Report};
-use crate::output::response::print;
+use crate::output::response::{JsonArgs, print};
 use crate::terminal::note;
 use crate::terminal::text::escaped;
 use api_types::gate::Gate;
@@ -34,7 +35,7 @@ pub(crate) struct GateArgs {
     /// Baseline version [default: the previous version]
     #[arg(long, value_name = "VERSION")]
     against: Option<String>,
-    /// Deployment time, for a redeployed version or a service without versions: now, -5m or RFC 3339
+    /// Deployment time, for a redeployed version or a service without versions: now, -5m, 12:00 or RFC 3339
     #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
     since: Option<String>,
     /// Evaluate as of this time, without waiting
@@ -50,11 +51,10 @@ pub(crate) struct GateArgs {
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "10m")]
     wait: ConfigDuration,
     /// Output format; github also writes the job summary
-    #[arg(long, value_enum, default_value = "text")]
+    #[arg(long, value_enum, default_value = "text", conflicts_with = "json")]
     format: Format,
-    /// Print the result as JSON
-    #[arg(long, conflicts_with = "format")]
-    json: bool,
+    #[command(flatten)]
+    output: JsonArgs,
     /// Also write the result as JUnit XML, for GitLab or Jenkins
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
@@ -72,7 +72,7 @@ pub(crate) async fn run(args: GateArgs) -> Result<(), Failure> {
     crate::client::queries::check_environment(&connection, &[]).await;
     let (response, json) = watch(&args, &connection).await?;
     let report = Report::from_gate(&response, &connection);
-    print(&json, false, |json| if args.json { report::json(json) } else { report.shown(args.format) })?;
+    print(&json, false, |json| if args.output.json { report::json(json) } else { report.shown(args.format) })?;
     if let Some(path) = &args.junit {
         warn_unless_written(std::fs::write(path, report.junit(&args.service)), "the JUnit file");
     }
@@ -103,7 +103,7 @@ async fn watch(args: &GateArgs, connection: &Connection) -> Result<(Gate, Value)
     let length = args.length.or(args.at.is_none().then_some(LENGTH_DEFAULT));
     let pause = (length.unwrap_or(LENGTH_DEFAULT).0 / 20).clamp(PAUSES.0, PAUSES.1);
     let needs_time = args.version.is_none() || args.field.is_some();
-    let mut since = args.since.clone().or_else(|| needs_time.then(|| "now".to_owned()));
+    let mut since = args.since.as_deref().map(moment).or_else(|| needs_time.then(|| "now".to_owned()));
     if args.at.is_some() && needs_time && args.since.is_none() {
         return Err(Failure::usage("--at requires a version, or --since with the deployment time".to_owned()));
     }
@@ -119,7 +119,7 @@ async fn watch(args: &GateArgs, connection: &Connection) -> Result<(Gate, Value)
             ("since", since.clone()),
             ("for", format_millis(length)),
             ("warm_up", format_millis(args.warm_up)),
-            ("at", args.at.clone()),
+            ("at", args.at.as_deref().map(moment)),
         ];
         let parameters: Vec<_> = given.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
         let is_late = progress.elapsed() >= args.wait.0;

@@ -1,12 +1,15 @@
 //! `outrigger incident`: saves a range of time as one file, describes such a file, and shows the web UI on it. The commands for
 //! tracked incidents are in [`history`].
 
+mod detected;
 mod history;
 
 use crate::client::api::{ApiClient, encoded};
 use crate::client::connection::ConnectionArgs;
+use crate::client::times::{TimesArgs, since_help};
 use crate::config::OutriggerConfig;
 use crate::failure::Failure;
+use crate::output::response::JsonArgs;
 use crate::output::table::Table;
 use crate::plural::counted;
 use crate::server::credentials::Credentials;
@@ -42,29 +45,28 @@ pub(crate) enum IncidentCommand {
         #[arg(long)]
         port: Option<u16>,
     },
-    /// Verify an incident file and summarise what it contains, what was masked and what is missing
-    Show {
-        /// Path to the incident file
-        file: PathBuf,
-        /// Print the summary as JSON
-        #[arg(long)]
-        json: bool,
-    },
+    /// Show an incident with its timeline, or verify an incident file and summarise it
+    Show(Box<ShowArgs>),
 }
 
 #[derive(Debug, clap::Args)]
+pub(crate) struct ShowArgs {
+    /// ID of the incident, as printed by `outrigger incident list`, or path to an incident file
+    #[arg(value_name = "ID|FILE")]
+    target: PathBuf,
+    #[command(flatten)]
+    output: JsonArgs,
+    #[command(flatten)]
+    connection: ConnectionArgs,
+}
+
+#[derive(Debug, clap::Args)]
+#[command(mut_arg("since", |since| since.help(since_help("an hour before the end"))))]
 pub(crate) struct SaveArgs {
     /// The file to write, such as orders.incident
     file: PathBuf,
-    /// Start of the time range: 30m, 12:00 or RFC 3339 [default: one hour before the end]
-    #[arg(long, visible_alias = "start", allow_hyphen_values = true)]
-    since: Option<String>,
-    /// End of the time range (exclusive) [default: now]
-    #[arg(long, visible_alias = "end", allow_hyphen_values = true)]
-    until: Option<String>,
-    /// Time zone for times without an offset, such as Asia/Seoul or +09:00 [default: UTC]
-    #[arg(long, allow_hyphen_values = true)]
-    tz: Option<String>,
+    #[command(flatten)]
+    times: TimesArgs,
     /// One-line description of the incident
     #[arg(long)]
     about: Option<String>,
@@ -87,28 +89,39 @@ pub(crate) async fn run(command: IncidentCommand) -> Result<(), Failure> {
         IncidentCommand::History(command) => history::run(*command).await,
         IncidentCommand::Save(args) => save(*args).await,
         IncidentCommand::Open { file, port } => open(&file, port.unwrap_or(0)).await,
-        IncidentCommand::Show { file, json: false } => crate::terminal::print(&described(&read_summary(&file)?, None)),
-        IncidentCommand::Show { file, json: true } => {
-            crate::output::response::print(&serde_json::json!(read_summary(&file)?), true, |_| String::new())
-        }
+        IncidentCommand::Show(args) => show(*args).await,
     }
 }
 
+async fn show(ShowArgs { target, output, connection }: ShowArgs) -> Result<(), Failure> {
+    // An id ends with the second at which its incident began.
+    let id = target.to_str().filter(|text| text.rsplit_once('-').is_some_and(|(_, end)| end.parse::<u64>().is_ok()));
+    if let Some(id) = id
+        && !target.exists()
+    {
+        return history::show(id, &TimesArgs::default(), output, &connection.resolve()).await;
+    }
+    let summary = read_summary(&target)?;
+    if output.json {
+        return crate::output::response::print(&serde_json::json!(summary), true, |_| String::new());
+    }
+    crate::terminal::print(&described(&summary, None))
+}
+
 async fn save(args: SaveArgs) -> Result<(), Failure> {
-    let SaveArgs { file, since, until, tz, about, mask, keep_secrets, view, connection } = args;
+    let SaveArgs { file, times, about, mask, keep_secrets, view, connection } = args;
     if file.exists() {
         return Err(already_exists(&file));
     }
     let parameters = [
-        ("start", since),
-        ("end", until),
-        ("tz", tz),
         ("about", about),
         ("view", view),
         ("mask", Some(mask.join(","))),
         ("keep_secrets", Some(keep_secrets.to_string())),
     ];
-    let parameters = parameters.iter().filter_map(|(name, value)| Some(format!("{name}={}", encoded(value.as_ref()?))));
+    let parameters =
+        parameters.into_iter().filter_map(|(name, value)| Some((name, value?))).chain(times.given_moments());
+    let parameters = parameters.map(|(name, value)| format!("{name}={}", encoded(&value)));
     let path = format!("/api/v1/incident/file?{}", parameters.collect::<Vec<_>>().join("&"));
     let mut body = ApiClient::from_connection(&connection.resolve(), &path)?.start_get("").await?.into_body();
 

@@ -5,9 +5,10 @@ use crate::client::connection::ConnectionArgs;
 use crate::client::queries::get;
 use crate::client::times::TimesArgs;
 use crate::failure::Failure;
-use crate::output::response::print;
+use crate::output::follow_up::FollowUp;
+use crate::output::response::{JsonArgs, print};
 use crate::output::table::Table;
-use crate::output::values::{quoted, second};
+use crate::output::times::second;
 use crate::terminal::text::escaped;
 use crate::terminal::{columns, note};
 use api_types::infrastructure::{
@@ -44,9 +45,8 @@ pub(crate) struct InfrastructureArgs {
     /// Maximum number of rows in each table, up to 1000
     #[arg(short = 'n', long, default_value_t = 20)]
     limit: usize,
-    /// Print the response as JSON
-    #[arg(long)]
-    json: bool,
+    #[command(flatten)]
+    output: JsonArgs,
     #[command(flatten)]
     connection: ConnectionArgs,
 }
@@ -62,12 +62,13 @@ pub(crate) async fn run(args: InfrastructureArgs) -> Result<(), Failure> {
         parameters.push((kind, name));
         let json = get(&connection, "/api/v1/infrastructure/details", &parameters, "").await?;
         let details: InfrastructureDetails = decode(&json)?;
-        print(&json, args.json, |_| format_details(&details, kind == "pod"))?;
+        print(&json, args.output.json, |_| format_details(&details, kind == "pod"))?;
         note_age(details.as_of);
         if details.pod_count > details.pods.len() {
             note(&format!("showing {} of {} pods; raise --limit to see more", details.pods.len(), details.pod_count));
         } else if kind == "service" && details.pods.is_empty() {
-            note("no pods of this service in this time range; `outrigger infrastructure` lists all workloads");
+            let list = FollowUp::new("infrastructure").in_same_range();
+            note(&format!("no pods of this service in this time range; `{list}` lists all workloads"));
             return Ok(());
         }
         note_missing(&details.unmeasured);
@@ -77,7 +78,7 @@ pub(crate) async fn run(args: InfrastructureArgs) -> Result<(), Failure> {
     parameters.extend(args.find.map(|text| ("q", text)));
     let json = get(&connection, "/api/v1/infrastructure", &parameters, "").await?;
     let list: Infrastructure = decode(&json)?;
-    print(&json, args.json, |_| join([host_table(&list.hosts), workload_table(&list.workloads)]))?;
+    print(&json, args.output.json, |_| join([host_table(&list.hosts), workload_table(&list.workloads)]))?;
     note_age(list.as_of);
     if list.host_count + list.workload_count == 0 {
         note(if is_narrowed {
@@ -251,7 +252,9 @@ fn format_details(details: &InfrastructureDetails, has_containers: bool) -> Stri
         pod_table(&details.pods),
         containers.map(container_table).unwrap_or_default(),
         disk_table(&details.disks, if details.workload.is_some() { "volume" } else { "mount" }),
-        searches.map(|(command, query)| format!("outrigger {command} {}\n", quoted(&escaped(query)))).concat(),
+        searches
+            .map(|(command, query)| format!("{}\n", FollowUp::new(command).in_same_range().argument(query)))
+            .concat(),
     ])
 }
 

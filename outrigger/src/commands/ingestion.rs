@@ -5,7 +5,7 @@ use crate::client::connection::ConnectionArgs;
 use crate::client::queries::get;
 use crate::client::times::TimesArgs;
 use crate::failure::Failure;
-use crate::output::response::print;
+use crate::output::response::{JsonArgs, print};
 use crate::output::rule_effects::effects_text;
 use crate::output::table::Table;
 use crate::plural::counted;
@@ -23,7 +23,12 @@ pub(crate) enum IngestionCommand {
     /// Show what a file of ingestion rules would make of stored records, before and after; changes nothing
     Try(TryArgs),
     /// Show how many records each active rule has matched, dropped and failed on
-    Rules(ConnectionArgs),
+    Rules {
+        #[command(flatten)]
+        output: JsonArgs,
+        #[command(flatten)]
+        connection: ConnectionArgs,
+    },
     /// Rank services and patterns by the space that they take
     Usage(UsageArgs),
 }
@@ -40,9 +45,8 @@ pub(crate) struct TryArgs {
     /// Maximum number of examples, up to 100
     #[arg(short = 'n', long, default_value_t = 3)]
     limit: usize,
-    /// Print the response as JSON
-    #[arg(long)]
-    json: bool,
+    #[command(flatten)]
+    output: JsonArgs,
     #[command(flatten)]
     connection: ConnectionArgs,
 }
@@ -54,9 +58,8 @@ pub(crate) struct UsageArgs {
     /// Maximum number of services and of patterns, up to 100
     #[arg(short = 'n', long, default_value_t = 10)]
     limit: usize,
-    /// Print the response as JSON, which has a sampling rule for each row
-    #[arg(long)]
-    json: bool,
+    #[command(flatten)]
+    output: JsonArgs,
     #[command(flatten)]
     connection: ConnectionArgs,
 }
@@ -65,7 +68,7 @@ pub(crate) struct UsageArgs {
 pub(crate) async fn run(command: IngestionCommand) -> Result<(), Failure> {
     match command {
         IngestionCommand::Try(args) => try_rules(args).await,
-        IngestionCommand::Rules(connection) => show_rules(&connection).await,
+        IngestionCommand::Rules { output, connection } => show_rules(&connection, output).await,
         IngestionCommand::Usage(args) => show_usage(args).await,
     }
 }
@@ -81,7 +84,7 @@ async fn try_rules(args: TryArgs) -> Result<(), Failure> {
     let client = ApiClient::from_connection(&args.connection.resolve(), "/api/v1/ingest/preview")?;
     let json = client.post(&body, &args.query).await?;
     let preview: RulesPreview = decode(&json)?;
-    print(&json, args.json, |_| preview_text(&preview))?;
+    print(&json, args.output.json, |_| preview_text(&preview))?;
     if preview.rules.is_empty() {
         note("the file has no rule for this tenant");
     } else if preview.matched == 0 {
@@ -109,7 +112,7 @@ fn example_text(example: &RuleExample) -> String {
     format!("{}{notes}\n", Table::new(rows).fit(columns()))
 }
 
-async fn show_rules(connection: &ConnectionArgs) -> Result<(), Failure> {
+async fn show_rules(connection: &ConnectionArgs, output: JsonArgs) -> Result<(), Failure> {
     let page: IngestPage = decode(&get(&connection.resolve(), "/api/v1/ingest", &[], "").await?)?;
     let mut effects = Vec::new();
     for account in page.accounts {
@@ -120,7 +123,9 @@ async fn show_rules(connection: &ConnectionArgs) -> Result<(), Failure> {
             effects.push(effect);
         }
     }
-    if effects.is_empty() {
+    if output.json {
+        print(&json!({ "rules": effects, "error": page.rules_error }), true, |_| String::new())?;
+    } else if effects.is_empty() {
         note("no rule applies to what this collector has received; name a file of rules in collector.ingestion_rules");
     } else {
         crate::terminal::print(&effects_text(&effects))?;
@@ -139,7 +144,7 @@ async fn show_usage(args: UsageArgs) -> Result<(), Failure> {
     parameters.push(("limit", args.limit.to_string()));
     let json = get(&args.connection.resolve(), "/api/v1/ingest/usage", &parameters, "").await?;
     let usage: StorageUsage = decode(&json)?;
-    print(&json, args.json, |_| {
+    print(&json, args.output.json, |_| {
         [&usage.services, &usage.patterns].map(|rows| usage_table(rows, usage.bytes)).join("\n")
     })?;
     note(if usage.services.is_empty() {

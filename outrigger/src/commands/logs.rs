@@ -8,9 +8,12 @@ pub(crate) mod follow;
 
 use crate::client::api::{ApiClient, Page, SearchCall};
 use crate::client::connection::ConnectionArgs;
+use crate::client::times::TimesArgs;
 use crate::failure::Failure;
+use crate::log_query::{self, LogQuery};
+use crate::output::follow_up::FollowUp;
 use crate::output::records::{Palette, View};
-use crate::output::response::{cut_short_text, note_cut_short};
+use crate::output::response::{JsonArgs, cut_short_text, note_cut_short};
 use crate::output::{explain, nothing};
 use crate::plural::counted;
 use crate::terminal::text::json_line;
@@ -28,25 +31,15 @@ const LIMIT_DEFAULT: usize = 100;
 /// Search logs and print the newest matches, oldest first; `-f` then prints new records as they arrive.
 #[derive(Debug, clap::Args)]
 pub(crate) struct LogsArgs {
-    /// The query, such as 'timeout service:checkout level>=warn'; omit it to match all records. Put '--' before a query
+    /// The query, such as 'timeout service:checkout level>=warn', with optional pipes; omit it to match all records. Put '--' before a query
     /// that starts with a minus
     #[arg(default_value = "")]
     query: String,
     /// Keep printing records as they arrive
     #[arg(short, long)]
     follow: bool,
-    /// How far back to look, such as 15m, 6h or 7d
-    #[arg(long, default_value = "1h", conflicts_with_all = ["start", "end"])]
-    since: String,
-    /// Start of the time range (inclusive): RFC 3339, or relative such as -2h
-    #[arg(long, allow_hyphen_values = true)]
-    start: Option<String>,
-    /// End of the time range (exclusive), in the same format as --start
-    #[arg(long, allow_hyphen_values = true)]
-    end: Option<String>,
-    /// Time zone for dates, times and daily buckets in the query, such as Asia/Seoul or +09:00. Output is always in UTC
-    #[arg(long, value_name = "ZONE", allow_hyphen_values = true)]
-    tz: Option<String>,
+    #[command(flatten)]
+    times: TimesArgs,
     /// Maximum number of existing records to print; with --follow, 0 prints only new ones [default: 100, or all with
     /// --format]
     #[arg(short = 'n', long)]
@@ -54,9 +47,8 @@ pub(crate) struct LogsArgs {
     /// Print the full body of structured records instead of only the message
     #[arg(long, conflicts_with_all = ["json", "format"])]
     body: bool,
-    /// Print the records as JSON, one per line, as the API returns them
-    #[arg(long)]
-    json: bool,
+    #[command(flatten)]
+    output: JsonArgs,
     /// Export all matches in this format, newest first, without truncation or terminal escaping
     #[arg(long, value_enum, conflicts_with_all = ["follow", "json"])]
     format: Option<export::Format>,
@@ -86,12 +78,18 @@ pub(crate) async fn run(args: LogsArgs) -> Result<(), Failure> {
     if let Some(format) = args.format {
         return export::run(&args, format).await;
     }
+    if !args.follow && log_query::has_pipes(&args.query) {
+        let LogsArgs { query, times, limit, output, explain, connection, .. } = &args;
+        return LogQuery { query, times, limit: *limit, is_json: output.json, is_explained: *explain }
+            .run(connection)
+            .await;
+    }
     refuse_no_records(&args)?;
     let limit = args.limit.unwrap_or(LIMIT_DEFAULT);
     let connection = args.connection.resolve();
     crate::client::queries::check_environment(&connection, &[]).await;
     let client = ApiClient::new(&connection)?;
-    let mut out = Printer { view: view_for(&args), as_json: args.json };
+    let mut out = Printer { view: view_for(&args), as_json: args.output.json };
     let mut page = fetch(&client, &args, limit).await?;
     if args.follow && follow::is_replaying(&page) {
         note("following begins when the collector has replayed its log after a restart");
@@ -129,26 +127,23 @@ fn refuse_no_records(args: &LogsArgs) -> Result<(), Failure> {
     if args.limit != Some(0) || args.follow {
         return Ok(());
     }
-    Err(Failure::usage(
-        "--limit 0 prints nothing: use 1 or more, or add --follow to see only new records; to count matches, run \
-         `outrigger query '... | stats count()'`"
-            .to_owned(),
-    ))
+    let count = FollowUp::new("logs").in_same_range().argument(format!("{} | stats count()", args.query).trim());
+    Err(Failure::usage(format!(
+        "--limit 0 prints nothing: use 1 or more, or add --follow to see only new records; to count matches, run `{count}`"
+    )))
 }
 
 /// Fetches pages until there are `limit` records or no more. The store's position is taken from the first page, so that
 /// following from there finds the records that arrived between pages.
 async fn fetch(client: &ApiClient, args: &LogsArgs, limit: usize) -> Result<Page, Failure> {
+    let times = args.times.parameters();
     let mut whole = Page::default();
     let mut cursor: Option<String> = None;
     loop {
         let left = limit - whole.records.len();
         let call = SearchCall {
             query: &args.query,
-            since: (args.start.is_none() && args.end.is_none()).then_some(args.since.as_str()),
-            start: args.start.as_deref(),
-            end: args.end.as_deref(),
-            tz: args.tz.as_deref(),
+            times: &times,
             // With a limit of 0, the store's position is still needed.
             limit: left.clamp(1, PAGE_RECORDS_MAX),
             cursor: cursor.as_deref(),

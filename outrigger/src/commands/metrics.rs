@@ -11,7 +11,8 @@ use crate::client::connection::{Connection, ConnectionArgs};
 use crate::client::queries::{get, list};
 use crate::client::times::TimesArgs;
 use crate::failure::Failure;
-use crate::output::response::{note_cut_short, print};
+use crate::output::follow_up::FollowUp;
+use crate::output::response::{JsonArgs, note_cut_short, print};
 use crate::output::table::Table;
 use crate::terminal::text::escaped;
 use crate::terminal::{note, terminal_columns};
@@ -40,9 +41,8 @@ pub(crate) struct MetricsArgs {
     /// Interval between data points, such as 30s [default: automatic]
     #[arg(long)]
     step: Option<String>,
-    /// Print the response as JSON
-    #[arg(long)]
-    json: bool,
+    #[command(flatten)]
+    output: JsonArgs,
     #[command(flatten)]
     connection: ConnectionArgs,
 }
@@ -51,13 +51,11 @@ pub(crate) struct MetricsArgs {
 const WIDTH_DEFAULT: usize = 100;
 /// Most series that are drawn and listed; more would be unreadable.
 const SERIES_MAX: usize = 20;
-const NO_SERIES: &str = "no series matches in this time range; list all metrics with `outrigger metrics`, and note that rate() needs \
-     two samples in its window";
 
 /// `outrigger metrics`
 pub(crate) async fn run(args: MetricsArgs) -> Result<(), Failure> {
     let connection = args.connection.resolve();
-    let Some(query) = &args.query else { return names(&connection, args.json).await };
+    let Some(query) = &args.query else { return names(&connection, args.output.json).await };
     let is_built = !args.matchers.is_empty() || !args.by.is_empty();
     let built = if is_built { Some(builder::query(&connection, query, &args.matchers, &args.by).await?) } else { None };
     if let Some(built) = &built {
@@ -79,11 +77,11 @@ pub(crate) async fn run(args: MetricsArgs) -> Result<(), Failure> {
     let columns = if io::stdout().is_terminal() { terminal_columns() } else { WIDTH_DEFAULT };
     let has_histograms = list(&response["data"], "result").iter().any(histograms::is_one);
     let mut percentiles = Value::Null;
-    if has_histograms && !args.json {
+    if has_histograms && !args.output.json {
         parameters[0].1 = histograms::percentiles_query(query);
         percentiles = get(&connection, "/api/v1/query_range", &parameters, &parameters[0].1).await?;
     }
-    print(&response, args.json, |response| {
+    print(&response, args.output.json, |response| {
         drawn(response, columns) + &histograms::drawn(response, &percentiles, columns)
     })?;
     let notes: Vec<&Value> = ["warnings", "infos"].into_iter().flat_map(|key| list(&response, key)).collect();
@@ -97,7 +95,7 @@ pub(crate) async fn run(args: MetricsArgs) -> Result<(), Failure> {
     }
     match list(&response["data"], "result").len() {
         0 if !notes.is_empty() => note("the result is empty"),
-        0 => note(&mistyped(&connection, query).await.unwrap_or_else(|| NO_SERIES.to_owned())),
+        0 => note(&mistyped(&connection, query).await.unwrap_or_else(no_series)),
         count if count > SERIES_MAX && has_histograms => {
             note(&format!("showing {SERIES_MAX} of {count} series; use 'sum({})' to combine them", escaped(query)));
         }
@@ -108,6 +106,13 @@ pub(crate) async fn run(args: MetricsArgs) -> Result<(), Failure> {
         _ => {}
     }
     Ok(())
+}
+
+fn no_series() -> String {
+    let list = FollowUp::new("metrics");
+    format!(
+        "no series matches in this time range; list all metrics with `{list}`, and note that rate() needs two samples in its window"
+    )
 }
 
 /// Suggests a metric if the first one that the query names does not exist.

@@ -8,8 +8,9 @@ mod requirements;
 mod view;
 
 use crate::client::api::{decode, encoded};
-use crate::client::connection::ConnectionArgs;
+use crate::client::connection::{ConnectionArgs, describe_for_bridge};
 use crate::failure::Failure;
+use crate::output::response::JsonArgs;
 use crate::plural::counted;
 use crate::terminal::text::escaped;
 use client::{Call, QueueClient};
@@ -20,7 +21,6 @@ use queue_bridge::api_types::{
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use std::io::{self, Read, Write};
-use std::path::PathBuf;
 use std::time::Duration;
 
 /// The default URL of the queue-bridge.
@@ -45,7 +45,7 @@ pub(crate) enum QueueCommand {
     /// Print the oldest unsettled messages of a subscription as JSON lines, without leasing them
     Peek(PeekArgs),
     /// List who has pulled from a subscription in the last hour
-    Consumers(SubscriptionArgs),
+    Consumers(ConsumersArgs),
     /// Drop all unsettled messages of a subscription
     Purge(PurgeArgs),
     /// List the dead letters of a subscription
@@ -58,30 +58,21 @@ pub(crate) enum QueueCommand {
 
 /// The address of the queue-bridge, and the credentials for it.
 #[derive(Debug, Clone, Default, clap::Args)]
+#[command(mut_args(describe_for_queue))]
 pub(crate) struct QueueConnectionArgs {
-    /// URL of the queue-bridge [default: http://127.0.0.1:7072] [env: OUTRIGGER_QUEUE_URL]
-    #[arg(long)]
-    url: Option<String>,
-    /// File that contains an access token with the `queue` scope [env: OUTRIGGER_TOKEN_FILE]
-    #[arg(long, value_name = "FILE")]
-    token_file: Option<PathBuf>,
-    /// PEM file with the CA certificates to trust instead of the system's [env: OUTRIGGER_CA_FILE]
-    #[arg(long, value_name = "FILE")]
-    ca_file: Option<PathBuf>,
-    /// PEM file with the client certificate, for mutual TLS [env: OUTRIGGER_CERTIFICATE_FILE]
-    #[arg(long, value_name = "FILE")]
-    certificate_file: Option<PathBuf>,
-    /// PEM file with the client certificate's private key [env: OUTRIGGER_KEY_FILE]
-    #[arg(long, value_name = "FILE")]
-    key_file: Option<PathBuf>,
+    #[command(flatten)]
+    args: ConnectionArgs,
+}
+
+fn describe_for_queue(arg: clap::Arg) -> clap::Arg {
+    describe_for_bridge(arg, format!("URL of the queue-bridge [default: {URL_DEFAULT}] [env: {URL_VARIABLE}]"), "queue")
 }
 
 /// `outrigger queue topics`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct TopicsArgs {
-    /// Print each topic as a JSON object, one per line
-    #[arg(long)]
-    json: bool,
+    #[command(flatten)]
+    output: JsonArgs,
     #[command(flatten)]
     connection: QueueConnectionArgs,
 }
@@ -126,6 +117,9 @@ pub(crate) struct PullArgs {
     /// How long to wait for the first message: seconds, or a duration such as 500ms
     #[arg(long, default_value = "0", value_parser = wait_ms)]
     wait: u64,
+    // Messages are always printed as JSON.
+    #[command(flatten)]
+    _output: JsonArgs,
     #[command(flatten)]
     connection: QueueConnectionArgs,
 }
@@ -141,6 +135,9 @@ pub(crate) struct TailArgs {
     /// Exit after printing the existing messages
     #[arg(long)]
     no_follow: bool,
+    // Messages are always printed as JSON.
+    #[command(flatten)]
+    _output: JsonArgs,
     #[command(flatten)]
     connection: QueueConnectionArgs,
 }
@@ -163,6 +160,18 @@ pub(crate) struct PeekArgs {
     /// Maximum number of messages
     #[arg(short = 'n', long, default_value_t = 10)]
     limit: u32,
+    // Messages are always printed as JSON.
+    #[command(flatten)]
+    _output: JsonArgs,
+    #[command(flatten)]
+    of: SubscriptionArgs,
+}
+
+/// `outrigger queue consumers`.
+#[derive(Debug, clap::Args)]
+pub(crate) struct ConsumersArgs {
+    #[command(flatten)]
+    output: JsonArgs,
     #[command(flatten)]
     of: SubscriptionArgs,
 }
@@ -188,9 +197,8 @@ pub(crate) struct DeadArgs {
     /// Maximum number of dead letters
     #[arg(short = 'n', long, default_value_t = 100)]
     limit: u32,
-    /// Print each dead letter as a JSON object with its message, one per line
-    #[arg(long)]
-    json: bool,
+    #[command(flatten)]
+    output: JsonArgs,
     #[command(flatten)]
     connection: QueueConnectionArgs,
 }
@@ -219,15 +227,7 @@ pub(crate) struct RedriveArgs {
 
 impl QueueConnectionArgs {
     fn client(&self) -> Result<QueueClient, Failure> {
-        let args = ConnectionArgs {
-            url: self.url.clone(),
-            token_file: self.token_file.clone(),
-            ca_file: self.ca_file.clone(),
-            certificate_file: self.certificate_file.clone(),
-            key_file: self.key_file.clone(),
-            ..ConnectionArgs::default()
-        };
-        QueueClient::new(&args.resolve_for_bridge(URL_VARIABLE, URL_DEFAULT))
+        QueueClient::new(&self.args.resolve_for_bridge(URL_VARIABLE, URL_DEFAULT))
     }
 }
 
@@ -258,7 +258,7 @@ fn decode_all<T: DeserializeOwned>(values: &[Value]) -> Result<Vec<T>, Failure> 
 
 async fn topics(args: TopicsArgs) -> Result<(), Failure> {
     let Topics::<Value> { topics } = args.connection.client()?.call(Call::get("/topics")).await?;
-    print(&if args.json { view::lines(&topics) } else { view::topics(&decode_all(&topics)?) }).map(drop)
+    print(&if args.output.json { view::lines(&topics) } else { view::topics(&decode_all(&topics)?) }).map(drop)
 }
 
 async fn publish(args: PublishArgs) -> Result<(), Failure> {
@@ -345,7 +345,7 @@ async fn tail(args: TailArgs) -> Result<(), Failure> {
     }
 }
 
-async fn peek(PeekArgs { limit, of }: PeekArgs) -> Result<(), Failure> {
+async fn peek(PeekArgs { limit, of, .. }: PeekArgs) -> Result<(), Failure> {
     let path = format!("{}/messages?limit={limit}", subscription_path(&of.topic, &of.subscription));
     let Backlog::<Value> { messages, limitation } = of.connection.client()?.call(Call::get(&path)).await?;
     print(&view::lines(&messages))?;
@@ -357,9 +357,13 @@ async fn peek(PeekArgs { limit, of }: PeekArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn consumers(args: SubscriptionArgs) -> Result<(), Failure> {
-    let path = format!("{}/consumers", subscription_path(&args.topic, &args.subscription));
-    let ConsumerList { consumers } = args.connection.client()?.call(Call::get(&path)).await?;
+async fn consumers(ConsumersArgs { output, of }: ConsumersArgs) -> Result<(), Failure> {
+    let path = format!("{}/consumers", subscription_path(&of.topic, &of.subscription));
+    let response: Value = of.connection.client()?.call(Call::get(&path)).await?;
+    if output.json {
+        return print(&view::lines(&[response])).map(drop);
+    }
+    let ConsumerList { consumers } = decode(response)?;
     if consumers.is_empty() {
         eprintln!("outrigger: no pulls in the last hour; webhooks and native clients of a broker are not listed");
         return Ok(());
@@ -388,7 +392,11 @@ async fn dead(args: DeadArgs) -> Result<(), Failure> {
     if dead_letters.is_empty() {
         eprintln!("outrigger: there are no dead letters");
     }
-    print(&if args.json { view::lines(&dead_letters) } else { view::dead_letters(&decode_all(&dead_letters)?) })?;
+    print(&if args.output.json {
+        view::lines(&dead_letters)
+    } else {
+        view::dead_letters(&decode_all(&dead_letters)?)
+    })?;
     if next.is_some() {
         eprintln!("outrigger: there are more dead letters; raise --limit to see them");
     }

@@ -23,7 +23,9 @@ mod watch;
 
 use crate::client::connection::{ConnectionArgs, OtlpArgs};
 use crate::failure::Failure;
+use crate::output::response::JsonArgs;
 use crate::signals::Signals;
+use crate::zone;
 use batch::{Batch, Batcher};
 use collector::client::{DefaultZone, Encoding, FileSettings, Regex, Signal, TimeFormat, Zone};
 use dry_run::DryRun;
@@ -48,6 +50,7 @@ const STOP_WITHIN: Duration = Duration::from_secs(5);
 
 /// Load log files or a pipe, or follow files with -f. Times, levels and stack traces are recognised.
 #[derive(Debug, clap::Args)]
+#[command(mut_arg("json", |json| json.requires("dry_run")))]
 pub(crate) struct SendArgs {
     /// Files of log lines or of OTLP requests in JSON, tar archives, or quoted patterns such as 'logs/*.log'; gzip and zstd
     /// are decompressed; - is standard input
@@ -68,9 +71,8 @@ pub(crate) struct SendArgs {
     /// With --dry-run, also apply this file of ingestion rules
     #[arg(long, value_name = "FILE", requires = "dry_run")]
     rules: Option<PathBuf>,
-    /// With --dry-run, print each record as a line of JSON
-    #[arg(long, requires = "dry_run")]
-    json: bool,
+    #[command(flatten)]
+    output: JsonArgs,
     /// Regular expression for the first line of a record; all other lines continue one [default: learned from each file]
     #[arg(long, value_name = "REGEX", allow_hyphen_values = true)]
     record_start: Option<Regex>,
@@ -86,8 +88,8 @@ pub(crate) struct SendArgs {
     /// Resource attribute of all records, such as host.name=web-1; can be repeated
     #[arg(long = "attribute", value_name = "KEY=VALUE", value_parser = pair)]
     attributes: Vec<(String, String)>,
-    /// Zone of timestamps that name none, such as UTC or Asia/Seoul [default: this machine's, unless a file shows another]
-    #[arg(long, value_name = "ZONE", value_parser = zone, allow_hyphen_values = true)]
+    /// Zone of timestamps that name none, such as UTC or Asia/Seoul [default: that of --tz, or else this machine's, unless a file shows another]
+    #[arg(long, value_name = "ZONE", value_parser = zone::parse, allow_hyphen_values = true)]
     timezone: Option<Zone>,
     /// Directory for the positions of followed files [default: $XDG_STATE_HOME/outrigger/send]
     #[arg(long, value_name = "DIR", requires = "follow")]
@@ -101,10 +103,6 @@ pub(crate) struct SendArgs {
 fn pair(text: &str) -> Result<(String, String), &'static str> {
     let (key, value) = text.split_once('=').filter(|(key, _)| !key.is_empty()).ok_or("expected KEY=VALUE")?;
     if key == "service.name" { Err("use --service for the service") } else { Ok((key.to_owned(), value.to_owned())) }
-}
-
-fn zone(text: &str) -> Result<Zone, &'static str> {
-    Zone::parse(text).ok_or("expected UTC, an offset such as +09:00, or a name such as Asia/Seoul")
 }
 
 fn encoding(name: &str) -> Result<&'static Encoding, &'static str> {
@@ -150,9 +148,8 @@ pub(crate) async fn run(mut args: SendArgs) -> Result<(), Failure> {
     let endpoint = crate::client::otlp::otlp_endpoint(&args.connection, &args.otlp).await?;
     let tenant = args.connection.resolve().tenant;
     let uploader = Uploader::new(endpoint, tenant.as_deref(), is_following || has_pipe);
-    let url = args.connection.url.as_deref();
     if !is_following {
-        return upload(Inputs::Whole(sources), &uploader, url).await;
+        return upload(Inputs::Whole(sources), &uploader).await;
     }
     // Its lock is held until the last position is saved.
     let store = Arc::new(PositionStore::open(args.state_dir.as_deref(), uploader.destination())?);
@@ -163,13 +160,14 @@ pub(crate) async fn run(mut args: SendArgs) -> Result<(), Failure> {
         begins_at_end: args.from_end,
         store: store.clone(),
     };
-    upload(Inputs::Followed(watch), &uploader, url).await
+    upload(Inputs::Followed(watch), &uploader).await
 }
 
 fn source_settings(args: &SendArgs) -> SourceSettings {
-    let local_zone = service::clock::local_zone_name().and_then(|name| Zone::parse(&name)).unwrap_or(Zone::Utc);
+    // `OUTRIGGER_TZ` does not count: it is set for reading results, and must not move the times that are stored.
+    let given_zone = args.timezone.or(args.connection.tz);
     let file = FileSettings {
-        zone: args.timezone.map_or(DefaultZone::Assumed(local_zone), DefaultZone::Given),
+        zone: given_zone.map_or(DefaultZone::Assumed(zone::local()), DefaultZone::Given),
         time_format: args.time_format.clone(),
         record_start: args.record_start.clone(),
         encoding: args.encoding,
@@ -215,7 +213,7 @@ async fn dry_run(args: &SendArgs, sources: Vec<Source>) -> Result<(), Failure> {
     let tenant = tenant.parse::<basics::TenantName>().map_err(|error| Failure::usage(error.to_string()))?;
     rules.retain(|rule| rule.signal == Signal::Logs && rule.applies_to(&tenant));
     let mut dry_run = DryRun::new(rules);
-    if args.json {
+    if args.output.json {
         dry_run.print_records();
     }
     let mut reader = Reader::start(Inputs::Whole(sources), Shutdown::new(), ProgressBar::hidden())?;
@@ -225,8 +223,7 @@ async fn dry_run(args: &SendArgs, sources: Vec<Source>) -> Result<(), Failure> {
     dry_run.finish()
 }
 
-/// `url` is the one that the user typed.
-async fn upload(inputs: Inputs, uploader: &Uploader, url: Option<&str>) -> Result<(), Failure> {
+async fn upload(inputs: Inputs, uploader: &Uploader) -> Result<(), Failure> {
     let is_following = matches!(inputs, Inputs::Followed(_));
     let progress = progress_bar(match &inputs {
         Inputs::Whole(sources) => sources.iter().map(Source::bytes).sum(),
@@ -260,7 +257,7 @@ async fn upload(inputs: Inputs, uploader: &Uploader, url: Option<&str>) -> Resul
     };
     progress.finish_and_clear();
     reader.outcome.try_recv().unwrap_or(Ok(()))?;
-    crate::terminal::print(&summary.text(url))?;
+    crate::terminal::print(&summary.text())?;
     outcome?;
     if stop.is_requested() && !is_following {
         return Err(Failure::unavailable("interrupted before the end of the input".to_owned()));

@@ -7,10 +7,11 @@ use crate::client::connection::ConnectionArgs;
 use crate::client::queries::{get, why_nothing};
 use crate::client::times::TimesArgs;
 use crate::failure::Failure;
+use crate::output::follow_up::FollowUp;
 use crate::output::proxies;
-use crate::output::response::print;
+use crate::output::response::{JsonArgs, print};
 use crate::output::table::table;
-use crate::output::values::{duration, quoted, text};
+use crate::output::values::{duration, text};
 use crate::terminal::note;
 use api_types::no_results::Nothing;
 use api_types::services::{GraphEdge, OperationStats, Operations, RequestStats, ServiceGraph, ServiceStats, Services};
@@ -28,9 +29,8 @@ pub(crate) struct ServicesArgs {
     runtime: bool,
     #[command(flatten)]
     times: TimesArgs,
-    /// Print the response as JSON
-    #[arg(long)]
-    json: bool,
+    #[command(flatten)]
+    output: JsonArgs,
     #[command(flatten)]
     connection: ConnectionArgs,
 }
@@ -43,7 +43,7 @@ pub(crate) async fn run(args: ServicesArgs) -> Result<(), Failure> {
         let mut parameters = args.times.parameters();
         parameters.push(("service", service.clone()));
         let json = get(&args.connection.resolve(), "/api/v1/services/runtime", &parameters, "").await?;
-        return runtime::show(service, &json, args.json);
+        return runtime::show(service, &json, args.output.json);
     }
     let path = match &args.service {
         Some(service) => format!("/api/v1/services/{}/operations", encoded(service)),
@@ -62,7 +62,7 @@ pub(crate) async fn run(args: ServicesArgs) -> Result<(), Failure> {
         let Services { services, effort, .. } = decode(&json)?;
         (&["service"], services.into_iter().map(service_row).collect(), effort)
     };
-    print(&json, args.json, |_| stats_table(names, &rows) + &proxy_lines(&rows))?;
+    print(&json, args.output.json, |_| stats_table(names, &rows) + &proxy_lines(&rows))?;
     if rows.is_empty() && effort.cut_short.reason().is_none() {
         if let Some(service) = &args.service {
             let query = format!("service=\"{}\"", service.replace('\\', r"\\").replace('"', r#"\""#));
@@ -72,11 +72,14 @@ pub(crate) async fn run(args: ServicesArgs) -> Result<(), Failure> {
                 return Ok(());
             }
         }
-        note(match args.service {
-            Some(_) => "no spans from that service in this time range; list active services with `outrigger services`",
-            None if args.calls => "no calls between services in this time range",
-            None => "no spans in this time range; see docs/sending-data.md for how to send them",
-        });
+        let list = FollowUp::new("services").in_same_range();
+        match args.service {
+            Some(_) => {
+                note(&format!("no spans from that service in this time range; list active services with `{list}`"))
+            }
+            None if args.calls => note("no calls between services in this time range"),
+            None => note("no spans in this time range; see docs/sending-data.md for how to send them"),
+        }
     }
     Ok(())
 }
@@ -93,13 +96,11 @@ fn proxy_lines(rows: &[StatsRow]) -> String {
 /// The services whose names are similar to one that sent nothing, if there are any.
 fn near_services(nothing: Option<&Nothing>) -> Option<String> {
     // A suggestion with a star is a pattern, not a service name.
-    let near = nothing?.near.iter().map(|near| text(&near.found)).filter(|name| !name.starts_with('*'));
-    let near: Vec<String> = near.collect();
-    let first = near.first()?;
+    let near: Vec<&str> = nothing?.near.iter().map(|near| &*near.found).filter(|name| !name.starts_with('*')).collect();
+    let command = FollowUp::new("services").in_same_range().argument(near.first()?);
     Some(format!(
-        "no spans from that service in this time range; similar names: {}; try: outrigger services {}",
-        near.join(", "),
-        quoted(first)
+        "no spans from that service in this time range; similar names: {}; try: {command}",
+        text(&near.join(", "))
     ))
 }
 

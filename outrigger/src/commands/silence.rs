@@ -2,27 +2,26 @@
 
 use crate::client::api::{ApiClient, decode};
 use crate::client::connection::ConnectionArgs;
+use crate::client::times::timestamp;
 use crate::failure::Failure;
+use crate::output::response::JsonArgs;
+use crate::output::times::second;
+use crate::zone;
 use api_types::silences::{AddedSilence, ShownSilence, SilenceList, SilencePeriod, SilenceSchedule};
-use basics::Timestamp;
 use collector::Matcher;
 use collector::client::Zone;
 use serde_json::{Value, json};
+use service::json::Time;
 
 /// The subcommands of `outrigger silence`.
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum SilenceCommand {
     /// Silence matching alerts for a limited time
-    ///
-    /// Example: outrigger silence add DiskFull instance=db-1 --for 4h --reason 'new disk tomorrow'
-    ///
-    /// Example: outrigger silence add service=db --days sun --hours 02:00-04:00 --tz Asia/Seoul --reason backup
     Add(AddArgs),
     /// List active and scheduled silences, including those created in Alertmanager
     List {
-        /// Print one JSON object for each silence
-        #[arg(long)]
-        json: bool,
+        #[command(flatten)]
+        output: JsonArgs,
         #[command(flatten)]
         connection: ConnectionArgs,
     },
@@ -37,6 +36,7 @@ pub(crate) enum SilenceCommand {
 
 /// What to silence.
 #[derive(Debug, clap::Args)]
+#[command(mut_arg("tz", |tz| tz.help("Time zone of --days, --hours and of times, such as Asia/Seoul [default: this machine's] [env: OUTRIGGER_TZ]")))]
 #[command(group = clap::ArgGroup::new("end").args(["duration", "until"]))]
 #[command(group = clap::ArgGroup::new("when").required(true).multiple(true).args(["duration", "until", "days", "hours"]))]
 pub(crate) struct AddArgs {
@@ -58,9 +58,6 @@ pub(crate) struct AddArgs {
     /// Repeat during these hours, such as 22:00-06:00 [default with --days: all day]
     #[arg(long, value_name = "FROM-TO")]
     hours: Option<String>,
-    /// Time zone of --days, --hours and of times without one, such as Asia/Seoul [default: this machine's]
-    #[arg(long, value_name = "ZONE", value_parser = parse_zone)]
-    tz: Option<Zone>,
     /// Reason for the silence, shown to other users
     #[arg(long)]
     reason: String,
@@ -75,7 +72,7 @@ pub(crate) struct AddArgs {
 pub(crate) async fn run(command: SilenceCommand) -> Result<(), Failure> {
     match command {
         SilenceCommand::Add(args) => add(args).await,
-        SilenceCommand::List { json, connection } => {
+        SilenceCommand::List { output, connection } => {
             let SilenceList::<Value> { silences } =
                 decode(ApiClient::from_connection(&connection.resolve(), "/api/v1/silences")?.get("").await?)?;
             if silences.is_empty() {
@@ -83,7 +80,7 @@ pub(crate) async fn run(command: SilenceCommand) -> Result<(), Failure> {
             }
             let mut text = String::new();
             for silence in &silences {
-                let line = if json { format!("{silence}\n") } else { described(decode(silence)?) };
+                let line = if output.json { format!("{silence}\n") } else { described(decode(silence)?) };
                 text.push_str(&line);
             }
             crate::terminal::print(&text)
@@ -105,22 +102,22 @@ async fn add(args: AddArgs) -> Result<(), Failure> {
             "write {matcher} to match a label, or alertname={term} for an alert of that name"
         )));
     }
-    let local_zone = || service::clock::local_zone_name().and_then(|name| Zone::parse(&name));
-    let zone = args.tz.or_else(local_zone).unwrap_or_default();
+    let zone = zone::chosen().unwrap_or_else(zone::local);
     let body = json!({
         "matchers": args.matchers.iter().map(|text| parse_matcher(text)).collect::<Vec<_>>(),
-        "start": args.start.as_deref().map(|time| parse_time(time, zone)).transpose()?,
+        "start": args.start.as_deref().map(|time| timestamp(time, zone)).transpose()?.map(Time::new),
         "for": args.duration,
-        "until": args.until.as_deref().map(|time| parse_time(time, zone)).transpose()?,
+        "until": args.until.as_deref().map(|time| timestamp(time, zone)).transpose()?.map(Time::new),
         "repeat": schedule(&args, zone)?,
         "reason": args.reason,
         "by": args.by.or_else(|| std::env::var("USER").ok()),
     });
     let client = ApiClient::from_connection(&args.connection.resolve(), "/api/v1/silences/add")?;
     let AddedSilence { id, until, period, alerts } = decode(client.post(&body, "").await?)?;
-    let start = if period.is_active { String::new() } else { format!(" from {}", period.start) };
-    let repeats = if body["repeat"].is_null() { String::new() } else { format!(", repeating in {zone} until {until}") };
-    eprintln!("silenced{start} until {}{repeats}; alerts that match now: {alerts}", period.end);
+    let start = if period.is_active { String::new() } else { format!(" from {}", second(period.start)) };
+    let repeats =
+        if body["repeat"].is_null() { String::new() } else { format!(", repeating in {zone} until {}", second(until)) };
+    eprintln!("silenced{start} until {}{repeats}; alerts that match now: {alerts}", second(period.end));
     crate::terminal::print(&format!("{}\n", text(&id)))
 }
 
@@ -133,21 +130,6 @@ fn schedule(args: &AddArgs, zone: Zone) -> Result<Option<Value>, Failure> {
         .ok_or_else(|| Failure::usage("--hours needs a start and an end, such as 22:00-06:00".to_owned()))?;
     let days = if args.days.is_empty() { json!(["mon-sun"]) } else { json!(args.days) };
     Ok(Some(json!({ "days": days, "from": from, "to": to, "time_zone": zone.to_string() })))
-}
-
-fn parse_zone(text: &str) -> Result<Zone, &'static str> {
-    Zone::parse(text).ok_or("expected UTC, an offset such as +09:00, or a name such as Asia/Seoul")
-}
-
-/// Converts a time to RFC 3339. A date, or a date and a time without an offset, is read in `zone`.
-fn parse_time(text: &str, zone: Zone) -> Result<String, Failure> {
-    let local = text.trim().replacen(' ', "T", 1);
-    let mut completions = ["Z", ":00Z", "T00:00:00Z"].into_iter().map(|rest| format!("{local}{rest}"));
-    let wall_time = completions.find_map(|whole| Timestamp::parse_rfc3339(&whole));
-    let time = Timestamp::parse_rfc3339(text).or(wall_time.map(|shown| zone.moment(shown)));
-    time.map(|time| time.to_string()).ok_or_else(|| {
-        Failure::usage(format!("{text:?} is not a time; write it as '2026-12-24 22:00' or 2026-12-24T13:00:00Z"))
-    })
 }
 
 /// The operators, each with whether it is a regular expression and whether it must match.
@@ -188,10 +170,12 @@ fn described(silence: ShownSilence<Matcher>) -> String {
 
 fn described_times(silence: &ShownSilence<Matcher>) -> String {
     let SilencePeriod { start, end, is_active } = &silence.period;
+    let start = second(*start);
+    let end = second(*end);
     let period = if *is_active { format!("until {end}") } else { format!("from {start} until {end}") };
     let Some(SilenceSchedule { days, from, to, time_zone }) = &silence.repeat else { return period };
     let schedule = text(&format!("{} {from}-{to} {time_zone}", days.join(",")));
-    format!("every {schedule} until {}\n  {} {period}", silence.until, if *is_active { "now" } else { "next" })
+    format!("every {schedule} until {}\n  {} {period}", second(silence.until), if *is_active { "now" } else { "next" })
 }
 
 /// Other people wrote these texts, so control characters do not reach the terminal.

@@ -4,8 +4,10 @@ use crate::client::api::{ApiClient, decode};
 use crate::client::connection::{Connection, ConnectionArgs};
 use crate::client::queries::get;
 use crate::failure::Failure;
+use crate::output::follow_up::FollowUp;
+use crate::output::response::JsonArgs;
 use crate::output::table::Table;
-use crate::output::values::second;
+use crate::output::times::second;
 use crate::terminal::text::escaped;
 use crate::terminal::{columns, note};
 use api_types::slos::{SloList, SloName, SloRules, SloState, SloStatus};
@@ -22,17 +24,12 @@ pub(crate) enum SloCommand {
         /// Show only the SLOs of this service
         #[arg(long)]
         service: Option<String>,
-        /// Print the response as JSON
-        #[arg(long)]
-        json: bool,
+        #[command(flatten)]
+        output: JsonArgs,
         #[command(flatten)]
         connection: ConnectionArgs,
     },
     /// Set an availability or latency objective for a service
-    ///
-    /// Example: outrigger slo add checkout 99.9
-    ///
-    /// Example: outrigger slo add checkout 99 --route 'POST /orders' --latency 300ms
     Add(AddArgs),
     /// Remove a saved SLO, and resolve its alerts
     Remove {
@@ -77,7 +74,7 @@ pub(crate) struct AddArgs {
 /// `outrigger slo`
 pub(crate) async fn run(command: SloCommand) -> Result<(), Failure> {
     match command {
-        SloCommand::List { service, json, connection } => list(&connection.resolve(), service, json).await,
+        SloCommand::List { service, output, connection } => list(&connection.resolve(), service, output.json).await,
         SloCommand::Add(args) => add(args).await,
         SloCommand::Remove { name, connection } => {
             let client = ApiClient::from_connection(&connection.resolve(), "/api/v1/slos/remove")?;
@@ -109,7 +106,8 @@ async fn add(args: AddArgs) -> Result<(), Failure> {
     let Ok(response) = get(&connection, "/api/v1/slos", &[("service", args.service)], "").await else { return Ok(()) };
     let SloList { slos, .. } = decode(&response)?;
     if slos.iter().any(|slo| slo.name == name && slo.state == SloState::NoRequests) {
-        note("no request matches this SLO yet; check the service and the route against `outrigger services`");
+        let list = FollowUp::new("services");
+        note(&format!("no request matches this SLO yet; check the service and the route against `{list}`"));
     }
     Ok(())
 }
@@ -127,7 +125,8 @@ async fn list(connection: &Connection, service: Option<String>, is_json: bool) -
     };
     crate::output::response::print(&response, is_json, |_| table(&slos))?;
     if slos.is_empty() {
-        note("there are no SLOs; add one with `outrigger slo add SERVICE 99.9`");
+        let add = FollowUp::new("slo add").argument("SERVICE").argument("99.9");
+        note(&format!("there are no SLOs; add one with `{add}`"));
     }
     for problem in problems {
         note(&escaped(&problem));

@@ -5,9 +5,10 @@ use crate::client::connection::ConnectionArgs;
 use crate::client::queries::get;
 use crate::client::times::TimesArgs;
 use crate::failure::Failure;
-use crate::output::response::print;
+use crate::output::follow_up::FollowUp;
+use crate::output::response::{JsonArgs, print};
 use crate::output::table::Table;
-use crate::output::values::{SHOWN_ID_LENGTH, duration, quoted};
+use crate::output::values::{SHOWN_ID_LENGTH, duration};
 use crate::terminal::text::escaped;
 use crate::terminal::{columns, note};
 use api_types::statements::{Statement, Statements};
@@ -28,9 +29,8 @@ pub(crate) struct StatementsArgs {
     /// Maximum number of statements, up to 500
     #[arg(short = 'n', long, default_value_t = 20)]
     limit: usize,
-    /// Print the response as JSON
-    #[arg(long, conflicts_with = "id")]
-    json: bool,
+    #[command(flatten)]
+    output: JsonArgs,
     #[command(flatten)]
     connection: ConnectionArgs,
 }
@@ -44,13 +44,16 @@ pub(crate) async fn run(args: StatementsArgs) -> Result<(), Failure> {
     let json = get(&args.connection.resolve(), "/api/v1/statements", &parameters, "").await?;
     let Statements { statements, total, is_sampled, .. } = decode(&json)?;
     if let Some(id) = &args.id {
-        let message =
-            format!("no statement with the id {id:?} in this time range; list them with `outrigger statements`");
+        let list = FollowUp::new("statements").in_same_range();
+        let message = format!("no statement with the id {id:?} in this time range; list them with `{list}`");
         let statement =
             statements.iter().find(|statement| statement.id.starts_with(id)).ok_or_else(|| Failure::usage(message))?;
+        if args.output.json {
+            return print(&serde_json::json!(statement), true, |_| String::new());
+        }
         return print(&json, false, |_| details(statement, if is_sampled { "sampled requests" } else { "requests" }));
     }
-    print(&json, args.json, |_| table(&statements))?;
+    print(&json, args.output.json, |_| table(&statements))?;
     if statements.is_empty() {
         note("no database statements in this time range; spans need the attribute db.query.text or db.statement");
     } else if total > statements.len() {
@@ -114,6 +117,6 @@ fn details(statement: &Statement, requests: &str) -> String {
     if statement.has_more_callers {
         text += "more operations run it; to see those of one service, use --service\n";
     }
-    text.extend(statement.trace_id.iter().map(|id| format!("outrigger trace {}\n", escaped(id))));
-    format!("{text}outrigger traces {}\n", quoted(&escaped(&statement.q)))
+    text.extend(statement.trace_id.iter().map(|id| format!("{}\n", FollowUp::new("trace").argument(id))));
+    format!("{text}{}\n", FollowUp::new("traces").in_same_range().argument(&statement.q))
 }

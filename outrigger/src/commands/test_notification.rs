@@ -3,6 +3,7 @@
 use crate::client::api::{ApiClient, decode};
 use crate::client::connection::ConnectionArgs;
 use crate::failure::Failure;
+use crate::output::response::JsonArgs;
 use crate::terminal::text::escaped;
 use api_types::alerting::TestResults;
 use collector::TestResult;
@@ -13,9 +14,8 @@ use serde_json::json;
 pub(crate) struct TestNotificationArgs {
     /// One receiver, by its key in the configuration, such as 'chats[0]' [default: all]
     receiver: Option<String>,
-    /// Print the response as JSON
-    #[arg(long)]
-    json: bool,
+    #[command(flatten)]
+    output: JsonArgs,
     #[command(flatten)]
     connection: ConnectionArgs,
 }
@@ -25,7 +25,7 @@ pub(crate) async fn run(args: TestNotificationArgs) -> Result<(), Failure> {
     let client = ApiClient::from_connection(&args.connection.resolve(), "/api/v1/alerts/test")?;
     let response = client.post(&json!({ "receiver": args.receiver }), "").await?;
     let TestResults::<TestResult> { results } = decode(&response)?;
-    crate::output::response::print(&response, args.json, |_| results.iter().map(line).collect())?;
+    crate::output::response::print(&response, args.output.json, |_| results.iter().map(line).collect())?;
     let failed = results.iter().filter(|result| !result.is_accepted).count();
     if failed > 0 {
         return Err(Failure::unavailable(format!("{failed} of {} receivers did not accept the test", results.len())));

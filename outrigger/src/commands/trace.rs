@@ -7,7 +7,7 @@ use crate::client::api::{decode, encoded};
 use crate::client::connection::ConnectionArgs;
 use crate::client::queries::get;
 use crate::failure::Failure;
-use crate::output::response::{note_completeness, note_cut_short, print};
+use crate::output::response::{JsonArgs, note_completeness, note_cut_short, print};
 use crate::output::values::text;
 use crate::terminal::columns;
 use api_types::journey::Journey;
@@ -21,9 +21,8 @@ pub(crate) struct TraceArgs {
     /// Show the path of the request through services, caches and queues, with each one's share of the time
     #[arg(long)]
     journey: bool,
-    /// Print the response as JSON
-    #[arg(long)]
-    json: bool,
+    #[command(flatten)]
+    output: JsonArgs,
     #[command(flatten)]
     connection: ConnectionArgs,
 }
@@ -34,7 +33,7 @@ pub(crate) async fn run(args: TraceArgs) -> Result<(), Failure> {
     if args.journey {
         let json = get(&args.connection.resolve(), &format!("{path}/journey"), &[], "").await?;
         let response: Journey = decode(&json)?;
-        print(&json, args.json, |_| journey::drawn(&response))?;
+        print(&json, args.output.json, |_| journey::drawn(&response))?;
         if let Some(trace) = response.traces.iter().find(|trace| trace.cut_short.reason().is_some()) {
             note_completeness(&trace.cut_short);
         } else if response.has_more || response.traces.iter().any(|trace| trace.has_more) {
@@ -44,7 +43,7 @@ pub(crate) async fn run(args: TraceArgs) -> Result<(), Failure> {
     }
     let json = get(&args.connection.resolve(), &path, &[], "").await?;
     let response: Trace = decode(&json)?;
-    print(&json, args.json, |_| waterfall::drawn(&response, columns().unwrap_or(WIDTH_DEFAULT)))?;
+    print(&json, args.output.json, |_| waterfall::drawn(&response, columns().unwrap_or(WIDTH_DEFAULT)))?;
     if response.end.has_more_spans || response.end.has_more_logs {
         note_cut_short("the result is incomplete: the trace has more spans or log records than a response holds");
     }

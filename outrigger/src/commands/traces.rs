@@ -7,10 +7,12 @@ use crate::client::connection::ConnectionArgs;
 use crate::client::queries::{get, why_nothing};
 use crate::client::times::TimesArgs;
 use crate::failure::Failure;
+use crate::output::follow_up::FollowUp;
 use crate::output::nothing;
 use crate::output::query_result::shown;
-use crate::output::response::print;
+use crate::output::response::{JsonArgs, print};
 use crate::output::table::table;
+use crate::output::times::millisecond;
 use crate::output::traces::{trace_name, trace_service};
 use crate::output::values::{duration, text};
 use crate::plural::counted;
@@ -34,9 +36,8 @@ pub(crate) struct TracesArgs {
     /// Maximum number of traces or table rows [default: 20 traces]
     #[arg(short = 'n', long)]
     limit: Option<usize>,
-    /// Print the response as JSON
-    #[arg(long)]
-    json: bool,
+    #[command(flatten)]
+    output: JsonArgs,
     #[command(flatten)]
     connection: ConnectionArgs,
 }
@@ -56,7 +57,7 @@ pub(crate) async fn run(args: TracesArgs) -> Result<(), Failure> {
         let response: QueryResponse = decode(&json)?;
         // A `|` may also be inside quotes. Then the query has no pipe, and the user wants traces after all.
         if !matches!(response, QueryResponse::WithoutPipes(_)) {
-            return print(&json, args.json, |_| shown(&response, columns()));
+            return print(&json, args.output.json, |_| shown(&response, columns()));
         }
     }
     let mut parameters = args.times.parameters();
@@ -67,14 +68,17 @@ pub(crate) async fn run(args: TracesArgs) -> Result<(), Failure> {
     }
     let json = get(&connection, "/api/v1/traces/search", &parameters, &args.query).await?;
     let response: Traces<'_> = decode(&json)?;
-    print(&json, args.json, |_| table(&TRACES, 2..5, response.traces.iter().map(trace_cells)))?;
+    print(&json, args.output.json, |_| table(&TRACES, 2..5, response.traces.iter().map(trace_cells)))?;
     let shown = response.traces.len();
     if shown == 0 && response.effort.cut_short.reason().is_none() {
         // Find out why no span matched, since a trace is found by any of its spans.
         let found = why_nothing(&connection, &args.times, &args.query).await?;
         let reasons = nothing::reasons(found.as_ref());
         match reasons.as_slice() {
-            [] => note("no trace matches; widen --since, or list active services with `outrigger services`"),
+            [] => note(&format!(
+                "no trace matches; widen --since, or list active services with `{}`",
+                FollowUp::new("services").in_same_range()
+            )),
             reasons => eprintln!("no trace matches\n{}", reasons.join("\n")),
         }
     }
@@ -90,7 +94,7 @@ const TRACES: [&str; 7] = ["trace", "start", "duration", "spans", "errors", "ser
 fn trace_cells(trace: &TraceSummary<'_>) -> Vec<String> {
     vec![
         text(&trace.trace_id),
-        trace.time.to_string(),
+        millisecond(trace.time.timestamp()),
         duration(trace.duration_nano),
         trace.spans.to_string(),
         trace.errors.to_string(),

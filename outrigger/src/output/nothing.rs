@@ -1,5 +1,7 @@
 //! Explains why nothing was found.
 
+use super::follow_up::FollowUp;
+use super::times::second;
 use crate::terminal::text::escaped;
 use api_types::no_results::{CountedQuery, Nothing, UnknownField};
 
@@ -43,9 +45,9 @@ pub(crate) fn reasons(nothing: Option<&Nothing>) -> Vec<String> {
         for condition in conditions.iter().filter(|condition| condition.matched == 0) {
             lines.push(format!("  nothing in this range matches {}", query_text(&condition.q)));
             if let Some(id) = trace_id_in(condition.q.as_deref().unwrap_or_default()) {
-                lines.push(format!(
-                    "  this looks like a trace ID; try: outrigger trace {id}, or outrigger logs trace_id:{id}"
-                ));
+                let trace = FollowUp::new("trace").argument(id);
+                let logs = FollowUp::new("logs").in_same_range().argument(&format!("trace_id:{id}"));
+                lines.push(format!("  this looks like a trace ID; try: {trace}, or {logs}"));
             }
         }
         // Similar names are suggested below, as complete queries.
@@ -69,10 +71,10 @@ pub(crate) fn reasons(nothing: Option<&Nothing>) -> Vec<String> {
                 None => format!("  {found} is similar to {asked}"),
             });
         }
-        if let Some(time) = nothing.last_before {
+        if let Some(time) = nothing.last_before.map(second) {
             lines.push(format!("  the last match before this range was at {time}; widen --since, or use --start"));
         }
-        if let Some(time) = nothing.first_after {
+        if let Some(time) = nothing.first_after.map(second) {
             lines.push(format!("  the first match after this range was at {time}; use a later --end"));
         }
         lines.extend(

@@ -2,8 +2,12 @@
 
 use super::records::{Palette, View};
 use super::table::Table;
+use super::times::{millisecond, second};
+use super::values::{rounded_duration, rounded_number};
 use api_types::search::QueryResponse;
+use basics::Timestamp;
 use serde_json::Value;
+use service::json::Time;
 
 /// The readable form: a table, or one record per line.
 pub(crate) fn shown(response: &QueryResponse, columns: Option<usize>) -> String {
@@ -31,15 +35,26 @@ pub(crate) fn table(names: &[String], rows: &[Vec<Value>], columns: Option<usize
         let mut cells = rows.iter().filter_map(|row| row.get(*index)).filter(|cell| !cell.is_null()).peekable();
         cells.peek().is_some() && cells.all(Value::is_number)
     });
-    let rows = rows.iter().map(|row| row.iter().map(cell_text));
+    let rows = rows.iter().map(|row| names.iter().zip(row).map(|(name, value)| cell_text(name, value)));
     Table::new(rows).header(names).align_right(numeric).fit(columns).to_string()
 }
 
-/// The text of a cell, with terminal control characters escaped.
-fn cell_text(value: &Value) -> String {
+/// The text of a cell in the column `name`, rounded for people.
+fn cell_text(name: &str, value: &Value) -> String {
     match value {
         Value::Null => "-".to_owned(),
-        Value::String(text) => text.clone(),
+        Value::String(text)
+            if name.contains("time")
+                && let Some(time) = Timestamp::parse_rfc3339(text) =>
+        {
+            if text.contains('.') {
+                millisecond(time)
+            } else {
+                second(Time::new(time))
+            }
+        }
+        Value::String(text) => rounded_duration(text),
+        Value::Number(number) => rounded_number(number),
         other => other.to_string(),
     }
 }

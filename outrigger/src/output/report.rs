@@ -65,8 +65,8 @@ impl Report {
     fn new(changes: &[Change], summary: String, sources: [Source<'_>; 2]) -> Report {
         let sides = ["new", "old"].into_iter().zip(sources).map(|(name, source)| {
             let (side, _) = source;
-            let start = super::values::second(side.range.start);
-            let end = super::values::second(side.range.end);
+            let start = super::times::second(side.range.start);
+            let end = super::times::second(side.range.end);
             format!("{name}: {}, {start} to {end}, sample size {}", plain(&side.q), side.observations)
         });
         let changes = changes.iter().map(|change| {

@@ -12,6 +12,14 @@ use serde_json::Value;
 use std::io::{self, IsTerminal};
 use std::sync::atomic::{AtomicBool, Ordering};
 
+/// The option that selects JSON.
+#[derive(Debug, Default, Clone, Copy, clap::Args)]
+pub(crate) struct JsonArgs {
+    /// Print JSON instead of text; records, messages and other streams have one object per line
+    #[arg(long)]
+    pub(crate) json: bool,
+}
+
 /// A process runs one command, so this belongs to its exit code.
 static WAS_CUT_SHORT: AtomicBool = AtomicBool::new(false);
 
@@ -45,7 +53,7 @@ pub(crate) fn incomplete_text(completeness: &Completeness) -> Option<String> {
 pub(crate) fn cut_short_text(reason: &str, missing: &[MissingCollector]) -> String {
     let lacks = missing.iter().map(|missing| {
         let whose = format!("collector {}", missing.collector);
-        let since = missing.since.map(|since| format!(" since {since}")).unwrap_or_default();
+        let since = missing.since.map(|since| format!(" since {}", super::times::second(since))).unwrap_or_default();
         escaped(&format!("; data from {whose}{since} may be missing"))
     });
     let advice = match reason {

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 const FOLDERS: [&str; 4] = [".", "docs", "docs/operations", "docs/reference"];
 
 /// Splits a script into the words of its commands. It knows quotes, comments, continued lines and redirections, and expands nothing.
-fn shell_commands(script: &str) -> Vec<Vec<String>> {
+pub(super) fn shell_commands(script: &str) -> Vec<Vec<String>> {
     let mut commands = Vec::new();
     let mut words = Vec::new();
     let mut word: Option<String> = None;

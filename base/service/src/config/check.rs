@@ -218,7 +218,9 @@ impl<'a> Walker<'a> {
         }
         let names = || properties.into_iter().flatten().map(|(name, _)| name.as_str());
         let mut message = "unknown key".to_owned();
-        if let Some(meant) = nearest(&entry.key, names()) {
+        // Commands and rules take either word.
+        let key = if entry.key == "spans" { "traces" } else { &entry.key };
+        if let Some(meant) = nearest(key, names()) {
             message.push_str(&format!(" (did you mean `{meant}`?)"));
         }
         let allowed: Vec<&str> = names().collect();
@@ -259,7 +261,7 @@ fn scalar_value(text: &str, is_plain: bool, schema: &Value) -> Result<Value, Str
         return Err(format!("{text:?} is quoted, so it is a string"));
     }
     if has_type(schema, "boolean") {
-        return text.parse::<bool>().map(Value::from).map_err(|_| format!("{text:?} is not a boolean"));
+        return yaml::parse_boolean(text).map(Value::from).ok_or_else(|| format!("{text:?} is not a boolean"));
     }
     if has_type(schema, "integer") {
         let number = text.parse::<u64>().map(Value::from).or_else(|_| text.parse::<i64>().map(Value::from));

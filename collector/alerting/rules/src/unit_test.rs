@@ -88,7 +88,7 @@ impl TestFile {
         let mut groups: Vec<Group> = files.iter().flat_map(|file| file.groups.iter().cloned()).collect();
         groups.sort_by_key(|group| order.iter().position(|name| *name == group.name).unwrap_or(0));
         let step_ms = interval_ms(&self.root, "evaluation_interval", DEFAULT_INTERVAL_MS)?;
-        let is_fuzzy = self.root.text_for("fuzzy_compare")? == "true";
+        let is_fuzzy = yaml::parse_boolean(self.root.text_for("fuzzy_compare")?) == Some(true);
         let mut outcomes = Vec::new();
         for (number, test) in (1..).zip(self.root.list_for("tests")?) {
             let store = TestStore::new(step_ms);

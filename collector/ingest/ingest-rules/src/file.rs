@@ -16,7 +16,7 @@ const STEPS: [&str; 12] =
 const LEVELS: &str = "expected a level: trace, debug, info, warn, error or fatal";
 /// A `parse` step is what follows this in a query.
 const PARSE_PIPE: &str = "* | parse ";
-const NAME_BYTES_MAX: usize = 64;
+const NAME_CHARACTERS_MAX: usize = 64;
 
 /// What is wrong with a file of rules, and where.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -61,11 +61,11 @@ impl Reader<'_> {
         node.allow_keys(&["name", "query", "signal", "tenants", "steps"])?;
         let name_node = required(node, "name")?;
         let name = name_node.text()?;
-        let is_name = name.chars().all(|next| next.is_alphanumeric() || matches!(next, '-' | '_'));
-        if !is_name || !(1..=NAME_BYTES_MAX).contains(&name.len()) {
-            return Err(
-                name_node.error(format!("a name has letters, digits, - and _, and at most {NAME_BYTES_MAX} bytes"))
-            );
+        if let Some(sign) = name.chars().find(|sign| !sign.is_alphanumeric() && !matches!(sign, '-' | '_' | ' ')) {
+            return Err(name_node.error(format!("a name has letters, digits, spaces, - and _, but not {sign:?}")));
+        }
+        if name.trim().is_empty() || name.chars().count() > NAME_CHARACTERS_MAX {
+            return Err(name_node.error(format!("a name has 1 to {NAME_CHARACTERS_MAX} characters")));
         }
         if self.rules.iter().any(|rule| *rule.name == *name) {
             return Err(name_node.error(format!("the name {name} is used twice")));
@@ -120,7 +120,7 @@ impl Reader<'_> {
             "number" => one_or_more(value).iter().map(|name| Ok(Step::Number(field_name(name)?.into()))).collect(),
             "remove" => one_or_more(value).iter().map(remove_step).collect(),
             "keep" => Ok(vec![keep_step(value, signal)?]),
-            "drop" if matches!(value.text(), Ok("true")) => Ok(vec![Step::Drop]),
+            "drop" if value.text().ok().and_then(yaml::parse_boolean) == Some(true) => Ok(vec![Step::Drop]),
             "drop" => Err(value.error("write `- drop`, and select the records in the rule's query")),
             name => Ok(vec![take_step(name, value)?]),
         }
@@ -188,8 +188,8 @@ fn signals(rule: &Node) -> Result<Vec<Signal>, LocatedError> {
     let names: Vec<&str> = one_or_more(node).iter().map(Node::text).collect::<Result<_, _>>()?;
     match names[..] {
         ["logs"] => Ok(vec![Signal::Logs]),
-        ["traces"] => Ok(vec![Signal::Spans]),
-        ["logs", "traces"] | ["traces", "logs"] => Ok(vec![Signal::Logs, Signal::Spans]),
+        ["traces" | "spans"] => Ok(vec![Signal::Spans]),
+        ["logs", "traces" | "spans"] | ["traces" | "spans", "logs"] => Ok(vec![Signal::Logs, Signal::Spans]),
         _ => Err(node.error("expected logs, traces or [logs, traces]")),
     }
 }

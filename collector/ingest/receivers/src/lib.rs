@@ -34,6 +34,7 @@ mod syslog;
 mod translated;
 mod zipkin;
 
+pub use marks::mark_operation;
 pub use receiver::{Receiver, is_sending_path, refuse};
 pub use reply::ReplyBody;
 pub use scrape::SubmitError;

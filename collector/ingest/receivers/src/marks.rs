@@ -14,9 +14,11 @@ use http::{Method, Request, Response, StatusCode};
 use http_body::Body;
 use http_body_util::{BodyExt, Full};
 use pipeline::{Format, Telemetry};
-use serde::Deserialize;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 use serde_json::json;
-use service::Caller;
+use service::openapi::Operation;
+use service::{Caller, Scope};
 use std::fmt::Display;
 
 /// The path for creating marks.
@@ -26,15 +28,36 @@ const EVENT: &str = "mark";
 const EXAMPLE: &str = "send {\"text\": \"checkout 1.8.2\"}; \"service\" and \"time\" are optional";
 
 /// The request body.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct Mark {
+    /// What happened, such as `checkout 1.8.2`.
     text: String,
+    /// The service that it applies to.
     #[serde(default)]
     service: Option<String>,
     /// In RFC 3339; the current time by default.
     #[serde(default)]
     time: Option<String>,
+    /// Says that the service stops on purpose, so that its silence is no finding.
+    #[serde(default)]
+    shutdown: bool,
+}
+
+/// The response body.
+#[derive(Debug, Serialize, JsonSchema)]
+struct Marked {
+    marked: bool,
+}
+
+/// Describes the endpoint for the OpenAPI document.
+pub fn mark_operation() -> Operation {
+    Operation::post(PATH, "Marks an event, such as a deployment, on all charts")
+        .named("ingestion", "add_mark")
+        .body::<Mark>()
+        .json::<Marked>(201, "The mark is stored, as a log record with the event name `mark`.")
+        .errors(&[400, 413, 429, 503])
+        .needs(Scope::Ingest)
 }
 
 /// Answers one request.
@@ -73,7 +96,7 @@ where
     };
     let body = ReservedBody { raw: vec![record.clone()], plain: record, reservation };
     match shared.admit(Telemetry::Logs, &caller, tenant, Format::Json, Coding::Identity, body).await {
-        Ok(receipt) if receipt.rejected == 0 => reply(StatusCode::CREATED, &json!({ "marked": true })),
+        Ok(receipt) if receipt.rejected == 0 => reply(StatusCode::CREATED, &json!(Marked { marked: true })),
         Ok(receipt) => failure(StatusCode::BAD_REQUEST, ErrorClass::Invalid, &receipt.message),
         Err(refusal) => refused(shared, &refusal),
     }
@@ -87,6 +110,12 @@ fn record(mark: &Mark) -> Result<String, String> {
     let mut record = json!({
         "eventName": EVENT, "severityNumber": 9, "severityText": "INFO", "body": { "stringValue": mark.text.trim() },
     });
+    if mark.shutdown {
+        if mark.service.is_none() {
+            return Err("a shutdown needs its service".to_owned());
+        }
+        record["attributes"] = json!([{ "key": model::SHUTDOWN_KEY, "value": { "boolValue": true } }]);
+    }
     if let Some(time) = &mark.time {
         let time = Timestamp::parse_rfc3339(time)
             .ok_or_else(|| format!("{time:?} is not a time such as 2026-12-24T18:00:00Z"))?;

@@ -168,7 +168,7 @@ fn detect(
         }
     }
     // These detectors do not depend on each other. `incidents` relates their findings later.
-    found.extend(stops::stops(context, evidence, &series.heard)?);
+    found.extend(stops::stops(context, evidence, sources.logs, &series.heard)?);
     found.extend(waits::long_waits(context, evidence)?);
     found.extend(steps::changed(context, evidence, &series.releases)?);
     let readings = &Readings::read(context, sources)?;

@@ -15,7 +15,9 @@ use crate::related::RelatedFinding;
 use basics::Timestamp;
 use executor::QueryError;
 use insights::grid::CELLS;
-use model::{Peer, PeerKind, SpanKind, TimeRange};
+use insights::query_text::equals;
+use model::{Peer, PeerKind, SHUTDOWN_KEY, SpanKind, TimeRange};
+use record_store::Snapshot;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
@@ -33,6 +35,8 @@ const DROP_PART_MAX: f64 = 0.4;
 /// A silence is this many times as long as the usual pauses.
 /// An earlier pause that comes within this factor counts as a precedent.
 const PAUSES_TIMES: f64 = 3.0;
+/// A shutdown is marked at most this long before the last request, which leaves the time to drain.
+const SHUTDOWN_NOTICE: Duration = Duration::from_secs(5 * 60);
 /// Requests that are looked at to learn who sends them.
 const SENDERS_SAMPLED: usize = 50;
 
@@ -52,6 +56,7 @@ struct Work<'a> {
 pub(crate) fn stops(
     context: &mut FindingsContext<'_>,
     evidence: Evidence<'_>,
+    logs: &Snapshot,
     heard: &[bool; CELLS],
 ) -> Result<Vec<RelatedFinding>, QueryError> {
     let seconds = seconds_heard(context, heard);
@@ -81,10 +86,26 @@ pub(crate) fn stops(
                     .map(|from| work.fault(evidence, FaultKind::Traffic, context.grid.time(from))),
             };
             let Some(fault) = fault else { continue };
+            if is_marked_as_shutdown(context, logs, &fault)? {
+                continue;
+            }
             found.extend(counted(context, evidence, fault)?.map(RelatedFinding::from));
         }
     }
     Ok(found)
+}
+
+/// Tells whether a mark says that the service was stopped on purpose.
+fn is_marked_as_shutdown(
+    context: &mut FindingsContext<'_>,
+    logs: &Snapshot,
+    fault: &Fault,
+) -> Result<bool, QueryError> {
+    let query = format!("{} {SHUTDOWN_KEY}=true", equals("service", &fault.service));
+    let start = fault.since.saturating_sub(SHUTDOWN_NOTICE);
+    let end = fault.until.unwrap_or(context.request.range.end);
+    let marks = count_matches(context, logs, &query, TimeRange { start, end })?;
+    Ok(marks.is_some_and(|(count, _)| count > 0))
 }
 
 /// The seconds of each cell. A long time in which nothing was received does not count, unless it lasts until now.

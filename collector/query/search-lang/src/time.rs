@@ -32,11 +32,21 @@ impl Span {
 /// Reads a time: a moment, or a distance from the present. What names a span, such as a day, is its first moment.
 ///
 /// Moments: RFC 3339; the same without zone (that of `present`), without seconds, or without the time of day; `today` and
-/// `yesterday`; a number of 10, 13, 16 or 19 digits counts seconds, milliseconds, microseconds or
+/// `yesterday`; a time of today, such as `12:30`; a number of 10, 13, 16 or 19 digits counts seconds, milliseconds, microseconds or
 /// nanoseconds since 1970. Distances: `now`, `-1h`, `now-1h30m`, `+5m`; without a sign they lie in the past.
 /// Units are `ns us µs ms s m h d w y`. `None` for all else and beyond the nameable range.
 pub fn parse_time(text: &str, present: impl Into<Present>) -> Option<Timestamp> {
-    parse_span(text, present.into()).map(|span| span.start)
+    let present = present.into();
+    parse_span(text, present).map(|span| span.start).or_else(|| time_of_today(text.trim(), present))
+}
+
+/// Reads `9:30` or `12:30:15`.
+fn time_of_today(text: &str, present: Present) -> Option<Timestamp> {
+    let (hour, _) = text.split_once(':')?;
+    let padding = if hour.len() == 1 { "0" } else { "" };
+    let wall_time = Timestamp(present.now.0.checked_add(present.zone.nanos_ahead(present.now))?).to_string();
+    let (date, _) = wall_time.split_once('T')?;
+    moment(&format!("{date}T{padding}{text}"), present.zone).map(|span| span.start)
 }
 
 /// Reads a time with all that it covers.

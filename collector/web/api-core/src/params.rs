@@ -126,7 +126,8 @@ pub fn parse_range(
     end: Option<&str>,
     present: Present,
 ) -> Result<TimeRange, ApiError> {
-    const ALLOWED: &str = "allowed: 15m, 1h30m or 7d before now, RFC 3339, or a Unix time";
+    const ALLOWED: &str =
+        "allowed: 15m, 1h30m or 7d before now, a time of today such as 12:30, RFC 3339, or a Unix time";
     const SINCE_ALLOWED: &str = "allowed: numbers, each with a unit of ns us ms s m h d w y, such as 15m, 1h30m or 7d";
     if since.is_some() && (start.is_some() || end.is_some()) {
         return Err(ApiError::parameter("since", "since cannot be combined with start or end"));

@@ -139,10 +139,11 @@ impl Reader {
         let query = self.text(node, "query").trim().to_owned();
         let legend = self.text(node, "legend");
         let dashed = self.text(node, "dashed");
-        if !matches!(dashed.as_str(), "" | "true" | "false") {
+        let is_dashed = yaml::parse_boolean(&dashed);
+        if is_dashed.is_none() && !dashed.is_empty() {
             self.locate(node, vec![Violation { key: "dashed", message: "dashed must be true or false".to_owned() }]);
         }
-        Some(Overlay { query, legend, is_dashed: dashed == "true" })
+        Some(Overlay { query, legend, is_dashed: is_dashed == Some(true) })
     }
 
     /// Reports every key of a mapping that is unknown or repeated.
@@ -180,6 +181,8 @@ impl Reader {
 
     fn required_keyword<T: Keyword>(&mut self, node: &Node, key: &str) -> Option<T> {
         let text = self.keep(node.text_for(key))?;
+        // Commands and rules take either word.
+        let text = if key == "language" && text == "traces" { "spans" } else { text };
         let found = T::ALL.iter().find(|(_, word)| *word == text).map(|(value, _)| *value);
         if found.is_none() {
             let allowed: Vec<&str> = T::ALL.iter().map(|(_, word)| *word).collect();

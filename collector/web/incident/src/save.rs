@@ -9,7 +9,6 @@ use crate::{findings, records, series};
 use api_core::params::{flag, parse_range};
 use api_core::query::QueryContext;
 use api_core::response::BufferedResponse;
-use basics::Timestamp;
 use model::{Present, Signal, TimeRange};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -105,27 +104,12 @@ pub fn save(
 }
 
 fn range_from_params(params: &SaveParams, present: Present) -> Result<TimeRange, ApiError> {
-    let [start, end] = [&params.start, &params.end].map(|text| {
-        let text = text.as_deref()?;
-        Some(time_of_day(text, present).map_or_else(|| text.to_owned(), |time| time.to_string()))
-    });
-    let range = parse_range(None, start.as_deref(), Some(end.as_deref().unwrap_or("now")), present)?;
+    let start = params.start.as_deref();
+    let range = parse_range(None, start, Some(params.end.as_deref().unwrap_or("now")), present)?;
     let end = range.end.min(present.now);
     let start = if start.is_some() { range.start } else { end.saturating_sub(Duration::from_secs(3_600)) };
     if start >= end || start.0 < 0 {
         return Err(ApiError::parameter("start", format!("start ({start}) must be between 1970 and now; check tz")));
     }
     Ok(TimeRange { start, end })
-}
-
-/// Reads `12:30` as that time of today.
-fn time_of_day(text: &str, present: Present) -> Option<Timestamp> {
-    let (hour, minute) = text.split_once(':')?;
-    let hour = hour.parse::<u64>().ok()?;
-    let minute = minute.parse::<u64>().ok()?;
-    let midnight = search_lang::parse_time("today", present)?;
-    if hour >= 24 || minute >= 60 {
-        return None;
-    }
-    Some(midnight.saturating_add(Duration::from_secs(hour * 3_600 + minute * 60)))
 }

@@ -53,12 +53,18 @@ fn an_option_that_is_near_to_one_is_named_by_the_parser() {
 }
 
 #[test]
-fn the_end_of_a_range_is_named_to_who_calls_it_otherwise() {
-    for command in ["outrigger logs", "outrigger services", "outrigger delete logs"] {
-        let tip = format!("  tip: use --end for the end of a range: {command} --start -2h --end -1h");
-        check(&format!("{command} --until -5m"), &["error: unexpected argument '--until' found", &tip]);
+fn another_name_for_a_command_gets_the_right_one() {
+    for (typed, meant) in [
+        ("incidents", "incident"),
+        ("slos", "slo"),
+        ("silences", "silence"),
+        ("dashboard", "dashboards"),
+        ("alert", "alerts"),
+        ("search", "logs"),
+    ] {
+        let message = told(&format!("outrigger {typed}")).concat();
+        assert!(message.contains(&format!("'{meant}'")), "{message}");
     }
-    assert!(!told("outrigger data check --until 5m").concat().contains("--end"));
 }
 
 #[test]

@@ -4,8 +4,11 @@ use super::{client, describe_for_cache, size};
 use crate::client::api::{decode, encoded};
 use crate::client::connection::ConnectionArgs;
 use crate::failure::Failure;
+use crate::output::follow_up::shell_word;
+use crate::output::response::{JsonArgs, print};
 use crate::output::table::Table;
-use crate::output::values::{duration, quoted};
+use crate::output::times::millisecond_from_text;
+use crate::output::values::duration;
 use crate::plural::counted;
 use crate::terminal::text::escaped;
 use crate::terminal::{columns, note};
@@ -25,10 +28,21 @@ pub(crate) struct KeysArgs {
     #[arg(long)]
     cursor: Option<String>,
     #[command(flatten)]
+    output: JsonArgs,
+    #[command(flatten)]
     connection: ConnectionArgs,
 }
 
 /// The options of `outrigger cache show`.
+#[derive(Debug, clap::Args)]
+pub(crate) struct ShowArgs {
+    #[command(flatten)]
+    output: JsonArgs,
+    #[command(flatten)]
+    key: KeyArgs,
+}
+
+/// A key at a cache-proxy.
 #[derive(Debug, clap::Args)]
 #[command(mut_args(describe_for_cache))]
 pub(crate) struct KeyArgs {
@@ -71,7 +85,11 @@ pub(super) async fn keys(args: KeysArgs) -> Result<(), Failure> {
         database_suffix(args.database),
         cursor.unwrap_or_default()
     );
-    let KeyPage { prefixes, keys, cursor } = decode(client.call("GET", &path).await?)?;
+    let json = client.call("GET", &path).await?;
+    if args.output.json {
+        return print(&json, true, |_| String::new());
+    }
+    let KeyPage { prefixes, keys, cursor } = decode(json)?;
     let at_least = if cursor.is_some() { "at least " } else { "" };
     let folders = prefixes
         .into_iter()
@@ -87,7 +105,7 @@ pub(super) async fn keys(args: KeysArgs) -> Result<(), Failure> {
         )?;
     }
     if let Some(cursor) = &cursor {
-        note(&format!("there may be more; continue with --cursor {}", quoted(&escaped(cursor))));
+        note(&format!("there may be more; continue with --cursor {}", shell_word(cursor)));
     }
     if args.database.is_none() && args.prefix.is_empty() {
         let Databases { databases, default } = decode(client.call("GET", "/v1/databases").await?)?;
@@ -106,8 +124,12 @@ fn format_ttl(key: &KeySummary) -> String {
     key.ttl_ms.map_or_else(|| "never".to_owned(), |millis| format!("{}s", millis.div_ceil(1_000)))
 }
 
-pub(super) async fn show(args: KeyArgs) -> Result<(), Failure> {
-    let KeyContent { summary, value, entries } = decode(args.call("GET").await?)?;
+pub(super) async fn show(ShowArgs { output, key }: ShowArgs) -> Result<(), Failure> {
+    let json = key.call("GET").await?;
+    if output.json {
+        return print(&json, true, |_| String::new());
+    }
+    let KeyContent { summary, value, entries } = decode(json)?;
     let facts = [
         ["type".to_owned(), summary.kind.clone()],
         ["size".to_owned(), format_size(&summary)],
@@ -131,15 +153,19 @@ pub(super) async fn delete(DeleteArgs { yes, key }: DeleteArgs) -> Result<(), Fa
     crate::terminal::print("1 key deleted\n")
 }
 
-pub(super) async fn slow(connection: &ConnectionArgs) -> Result<(), Failure> {
-    let SlowCommands { commands } = decode(client(connection)?.call("GET", "/v1/slow-commands").await?)?;
+pub(super) async fn slow(connection: &ConnectionArgs, output: JsonArgs) -> Result<(), Failure> {
+    let json = client(connection)?.call("GET", "/v1/slow-commands").await?;
+    if output.json {
+        return print(&json, true, |_| String::new());
+    }
+    let SlowCommands { commands } = decode(json)?;
     if commands.is_empty() {
         note("no slow commands; `CONFIG SET slowlog-log-slower-than MICROSECONDS` changes the threshold");
         return Ok(());
     }
     let rows = commands.into_iter().map(|command| {
         let took = duration(i64::try_from(command.took_us.saturating_mul(1_000)).ok());
-        [command.time, took, command.client, command.arguments.join(" ")]
+        [millisecond_from_text(&command.time), took, command.client, command.arguments.join(" ")]
     });
     crate::terminal::print(
         &Table::new(rows).header(["time", "took", "client", "command"]).align_right([1]).fit(columns()).to_string(),

@@ -3,8 +3,11 @@
 use super::CheckedFiles;
 use crate::client::api::{ApiClient, decode};
 use crate::client::connection::ConnectionArgs;
+use crate::client::times::TimesArgs;
 use crate::failure::Failure;
+use crate::output::response::JsonArgs;
 use crate::output::table::Table;
+use crate::output::times::second;
 use crate::plural::counted;
 use crate::terminal::text::escaped;
 use api_types::backtest::{CheckedRule, RulesCheck};
@@ -13,32 +16,29 @@ use service::config::ConfigDuration;
 use service::json::Time;
 use std::time::Duration;
 
+const SINCE_HELP: &str = "Backtest the rules over this much of a running collector's data, such as 30d, and show when each alert would \
+     have fired. Nothing is sent or stored";
+
 /// The options of a run over stored data.
 #[derive(Debug, Default, clap::Args)]
+#[command(group = clap::ArgGroup::new("past").args(["since", "start"]))]
+#[command(mut_arg("since", |since| since.help(SINCE_HELP)))]
+#[command(mut_arg("end", |end| end.requires("past")), mut_arg("json", |json| json.requires("past")))]
 pub(super) struct PastArgs {
-    /// Backtest the rules over this much of a running collector's data, such as 30d, and show when each alert would
-    /// have fired. Nothing is sent or stored
-    #[arg(long, conflicts_with_all = ["start", "end"], group = "past")]
-    since: Option<String>,
-    /// Start of the backtest, instead of --since: RFC 3339, or relative such as -2h
-    #[arg(long, allow_hyphen_values = true, group = "past")]
-    start: Option<String>,
-    /// End of the backtest [default: now]
-    #[arg(long, allow_hyphen_values = true, requires = "start")]
-    end: Option<String>,
+    #[command(flatten)]
+    times: TimesArgs,
     /// Minimum interval between evaluations, such as 10m. A larger step is faster, but can miss short alerts
     #[arg(long, requires = "past")]
     step: Option<String>,
-    /// Print the backtest results as JSON, one rule per line
-    #[arg(long, requires = "past")]
-    json: bool,
+    #[command(flatten)]
+    output: JsonArgs,
     #[command(flatten)]
     connection: ConnectionArgs,
 }
 
 impl PastArgs {
     pub(super) fn is_requested(&self) -> bool {
-        self.since.is_some() || self.start.is_some()
+        self.times.has_start()
     }
 
     /// Prints the result of the check of the files, and then the alerts of each rule.
@@ -56,9 +56,12 @@ impl PastArgs {
         let client = ApiClient::from_connection(&connection, "/api/v1/rules/check")?;
         let files: Vec<Value> = files.iter().map(|(name, text)| json!({ "name": name, "text": text })).collect();
         let mut request = json!({
-            "files": files, "since": self.since, "start": self.start, "end": self.end, "step": self.step,
+            "files": files, "step": self.step,
             "interval": format!("{}ms", interval.as_millis()),
         });
+        for (key, value) in self.times.given_moments() {
+            request[key] = json!(value);
+        }
         self.print_text(&checked.text)?;
         let mut totals = [0; 4];
         let mut took_ms = 0.0;
@@ -73,7 +76,7 @@ impl PastArgs {
             }
             for json in &response.rules {
                 let rule: CheckedRule<'_> = decode(json)?;
-                crate::terminal::print(&if self.json { format!("{json}\n") } else { shown(&rule) })?;
+                crate::terminal::print(&if self.output.json { format!("{json}\n") } else { shown(&rule) })?;
                 let counts = [1, rule.evaluations, rule.fired as u64, u64::from(rule.error.is_some())];
                 for (total, count) in totals.iter_mut().zip(counts) {
                     *total += count;
@@ -81,7 +84,6 @@ impl PastArgs {
             }
             took_ms += response.took_ms;
             // All requests are about the range of the first.
-            request["since"] = Value::Null;
             request["first"] = json!(response.next);
             request["start"] = json!(response.range.start);
             request["end"] = json!(response.range.end);
@@ -93,7 +95,7 @@ impl PastArgs {
         let start = time(Some(range.start));
         let end = time(Some(range.end));
         self.print_text(&format!(
-            "\nfrom {start} to {end} UTC: alerts fired: {fired}; alerting rules: {rules}; evaluations: {evaluations} in {took_ms:.0} ms\n"
+            "\nfrom {start} to {end}: alerts fired: {fired}; alerting rules: {rules}; evaluations: {evaluations} in {took_ms:.0} ms\n"
         ))?;
         if failed > 0 {
             return Err(Failure::incomplete(format!(
@@ -106,13 +108,13 @@ impl PastArgs {
 
     /// Prints text for a human reader, which `--json` suppresses.
     fn print_text(&self, text: &str) -> Result<(), Failure> {
-        if self.json { Ok(()) } else { crate::terminal::print(text) }
+        if self.output.json { Ok(()) } else { crate::terminal::print(text) }
     }
 }
 
 /// To the second; a dash for none.
 fn time(time: Option<Time>) -> String {
-    time.map_or("-".to_owned(), |time| format!("{:.19}", time.to_string()).replace('T', " "))
+    time.map_or("-".to_owned(), second)
 }
 
 fn duration(seconds: f64) -> ConfigDuration {

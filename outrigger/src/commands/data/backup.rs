@@ -65,7 +65,7 @@ pub(crate) async fn backup(args: BackupArgs) -> Result<(), Failure> {
         write_to_stdout(&entries)
             .map_err(|error| Failure::unavailable(format!("cannot write the archive: {error}")))?;
         warn_of_evicted(snapshots[0].dir(), "on a restored copy");
-        eprintln!("backed up {}: {contents}; restore with `outrigger data restore -`", data_dir.display());
+        eprintln!("backed up {}: {contents}; restore with `outrigger data restore - < FILE`", data_dir.display());
         return Ok(());
     }
     write_directory(&entries, &args.to)?;

@@ -1,48 +1,38 @@
-//! Spans, log records, events and metrics of the shop as bodies of OTLP/JSON.
+//! The telemetry of the shop as bodies of OTLP: spans and log records, which are many, in protobuf, and the rest in JSON.
 
 mod events;
 mod metrics;
+mod records;
 
-use super::shop::{Instance, LogRecord, NAMESPACE, Severity, Span, SpanKind};
+use super::shop::{Instance, NAMESPACE, Service};
 use basics::Timestamp;
+use collector::client::SHUTDOWN_KEY;
 pub(super) use events::events;
 pub(super) use metrics::metrics;
+pub(super) use records::{records, spans};
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
 
 /// The attributes of a resource.
 type Attributes = Vec<(&'static str, String)>;
 
-/// The body of a request to `/v1/traces`. The shop opened at `opened`.
-pub(super) fn spans(spans: &[Span], opened: Timestamp) -> Value {
-    let mut by_resource: BTreeMap<Instance, Vec<Value>> = BTreeMap::new();
-    for span in spans {
-        let resource = Instance { service: span.service, version: span.version.clone(), host: span.host };
-        by_resource.entry(resource).or_default().push(span_to_json(span, opened));
-    }
-    let resources = by_resource.into_iter().map(|(instance, spans)| {
-        let resource = resource(&process_attributes(&instance));
-        json!({ "resource": resource, "scopeSpans": [{ "scope": scope(), "spans": spans }] })
-    });
-    json!({ "resourceSpans": resources.collect::<Vec<Value>>() })
-}
+const SCOPE_NAME: &str = "outrigger-demo";
 
-/// The body of a request to `/v1/logs`.
-pub(super) fn records(records: &[LogRecord], opened: Timestamp) -> Value {
-    let mut by_resource: BTreeMap<Instance, Vec<Value>> = BTreeMap::new();
-    for record in records {
-        let resource = Instance { service: record.service, version: record.version.clone(), host: record.host };
-        by_resource.entry(resource).or_default().push(record_to_json(record, opened));
-    }
-    let resources = by_resource.into_iter().map(|(instance, records)| {
-        let resource = resource(&process_attributes(&instance));
-        json!({ "resource": resource, "scopeLogs": [{ "scope": scope(), "logRecords": records }] })
+/// The body of a request to `/v1/logs` with the mark that the shop closes. All requests enter at the gateway.
+pub(super) fn shutdown(now: Timestamp) -> Value {
+    let record = json!({
+        "timeUnixNano": time(0, now),
+        "eventName": "mark",
+        "severityNumber": 9,
+        "severityText": "INFO",
+        "body": { "stringValue": "demo stopped" },
+        "attributes": attributes(&[(SHUTDOWN_KEY, json!(true))]),
     });
-    json!({ "resourceLogs": resources.collect::<Vec<Value>>() })
+    let resource = resource(&[("service.name", Service::Gateway.name().to_owned())]);
+    json!({ "resourceLogs": [{ "resource": resource, "scopeLogs": [{ "scope": scope(), "logRecords": [record] }] }] })
 }
 
 fn scope() -> Value {
-    json!({ "name": "outrigger-demo" })
+    json!({ "name": SCOPE_NAME })
 }
 
 /// What names a pod, with the Deployment that the processor `k8s_attributes` adds.
@@ -70,58 +60,6 @@ fn process_attributes(instance: &Instance) -> Attributes {
 fn resource(pairs: &[(&'static str, String)]) -> Value {
     let values: Vec<(&'static str, Value)> = pairs.iter().map(|(key, value)| (*key, json!(value))).collect();
     json!({ "attributes": attributes(&values) })
-}
-
-fn span_to_json(span: &Span, opened: Timestamp) -> Value {
-    let kind = match span.kind {
-        SpanKind::Server => 2,
-        SpanKind::Client => 3,
-        SpanKind::Producer => 4,
-        SpanKind::Consumer => 5,
-    };
-    let mut shown = json!({
-        "traceId": trace_id(span.trace_id, opened),
-        "spanId": span_id(span.id),
-        "name": span.name,
-        "kind": kind,
-        "startTimeUnixNano": time(span.start, opened),
-        "endTimeUnixNano": time(span.end, opened),
-        "attributes": attributes(&span.attributes),
-    });
-    if let Some(parent) = span.parent {
-        shown["parentSpanId"] = json!(span_id(parent));
-    }
-    if let Some(error) = &span.error {
-        shown["status"] = json!({ "code": 2, "message": error });
-    }
-    shown
-}
-
-fn record_to_json(record: &LogRecord, opened: Timestamp) -> Value {
-    let (number, text) = match record.severity {
-        Severity::Debug => (5, "DEBUG"),
-        Severity::Info => (9, "INFO"),
-        Severity::Warn => (13, "WARN"),
-        Severity::Error => (17, "ERROR"),
-    };
-    json!({
-        "timeUnixNano": time(record.time, opened),
-        "severityNumber": number,
-        "severityText": text,
-        "body": { "stringValue": record.body },
-        "attributes": attributes(&record.attributes),
-        "traceId": trace_id(record.trace_id, opened),
-        "spanId": span_id(record.span_id),
-    })
-}
-
-/// Mixes in the opening time, so that the same seed gives other trace ids in another run.
-fn trace_id(id: u128, opened: Timestamp) -> String {
-    format!("{:032x}", id ^ (u128::from(opened.0.cast_unsigned()) << 64))
-}
-
-fn span_id(id: u64) -> String {
-    format!("{id:016x}")
 }
 
 /// OTLP/JSON encodes 64-bit integers as strings.

@@ -2,10 +2,12 @@
 //! records.
 
 use crate::client::endpoint::Endpoint;
-use crate::client::otlp::{NO_OTLP_HERE, pause_after};
+use crate::client::otlp::{NO_OTLP_HERE, pause_after, refusal_from_body};
 use crate::failure::Failure;
 use bytes::Bytes;
+use collector::client::PartialSuccess;
 use http::StatusCode;
+use http::header::CONTENT_TYPE;
 use serde_json::Value;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
@@ -24,6 +26,24 @@ pub(super) struct Counts {
 
 /// A client for one OTLP address.
 pub(super) struct Sender(pub(super) Endpoint);
+
+/// An encoded request.
+pub(super) struct Body {
+    bytes: Bytes,
+    content_type: &'static str,
+}
+
+const PROTOBUF: &str = "application/x-protobuf";
+
+impl Body {
+    pub(super) fn json(body: &Value) -> Body {
+        Body { bytes: body.to_string().into(), content_type: "application/json" }
+    }
+
+    pub(super) fn protobuf(body: Vec<u8>) -> Body {
+        Body { bytes: body.into(), content_type: PROTOBUF }
+    }
+}
 
 /// Which signal a request carries.
 #[derive(Debug, Clone, Copy)]
@@ -54,20 +74,25 @@ impl Path {
 
 impl Sender {
     /// Sends a request that holds `count` spans, records or samples.
-    pub(super) async fn send(&self, path: Path, body: &Value, count: usize) -> Result<Counts, Failure> {
+    pub(super) async fn send(&self, path: Path, body: Body, count: usize) -> Result<Counts, Failure> {
         let count = count as u64;
         if count == 0 {
             return Ok(Counts::default());
         }
-        let body = Bytes::from(body.to_string());
         let timeout = Instant::now() + TIMEOUT;
         loop {
-            let response = self.0.post(path.text(), body.clone()).await?;
+            let request = self.0.request("POST", path.text()).header(CONTENT_TYPE, body.content_type);
+            let response = self.0.send(request, body.bytes.clone()).await?;
             let status = response.status();
             let pause = pause_after(response.headers());
             match status {
                 StatusCode::OK => {
-                    let refused = rejected(path, &self.0.json(response).await?).min(count);
+                    let rejected = if body.content_type == PROTOBUF {
+                        PartialSuccess::from_protobuf(&self.0.bytes(response).await?).rejected
+                    } else {
+                        rejected(path, &self.0.json(response).await?)
+                    };
+                    let refused = rejected.min(count);
                     return Ok(Counts { taken: count - refused, refused });
                 }
                 StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE => {
@@ -78,7 +103,8 @@ impl Sender {
                 }
                 _ => {
                     let advice = if status == StatusCode::NOT_FOUND { NO_OTLP_HERE } else { "" };
-                    return Err(self.0.refusal(status, &self.0.json(response).await.unwrap_or_default(), advice));
+                    let reason = refusal_from_body(&self.0.bytes(response).await.unwrap_or_default());
+                    return Err(self.0.refusal(status, &reason, advice));
                 }
             }
         }

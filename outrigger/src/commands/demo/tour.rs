@@ -2,8 +2,10 @@
 
 use super::shop::incident::{Incident, Incidents, MINUTE};
 use crate::client::api::encoded;
-use crate::output::values::quoted;
+use crate::output::follow_up::FollowUp;
+use crate::output::times::second;
 use basics::Timestamp;
+use service::json::Time;
 use std::time::Duration;
 
 /// The inputs of the text.
@@ -12,8 +14,6 @@ pub(super) struct Tour<'a> {
     pub(super) opened: Timestamp,
     /// The URL of the web UI.
     pub(super) url: &'a str,
-    /// The URL, if it was given as an option; the printed commands then need it too.
-    pub(super) typed_url: Option<&'a str>,
 }
 
 /// What one incident looks like.
@@ -67,26 +67,22 @@ impl Tour<'_> {
     /// A few lines for each incident.
     pub(super) fn text(&self, incidents: Incidents) -> String {
         let url = self.url.trim_end_matches('/');
-        let typed = self.typed_url.map_or_else(String::new, |url| format!(" --url {}", quoted(url)));
         let mut text = String::new();
         for incident in incidents.iter() {
             let TourStop { title, spans, records } = stop_at(incident);
             let times = incident.times();
             let start = self.minute_at(times.start).saturating_sub(BEFORE);
             let mut page = format!("start={}", encoded(&start.to_string()));
-            let mut options = format!("--start {start}");
-            if !incident.lasts() {
-                let end = self.minute_at(times.end + MINUTE);
+            let end = (!incident.lasts()).then(|| self.minute_at(times.end + MINUTE));
+            if let Some(end) = end {
                 page.push_str(&format!("&end={}", encoded(&end.to_string())));
-                options.push_str(&format!(" --end {end}"));
             }
-            options.push_str(&typed);
+            let findings = command("findings", start, end);
+            let traces = command("traces", start, end).argument(spans);
+            let logs = command("logs", start, end).argument(records);
             text.push_str(&format!(
-                "\n{title}\n  {url}/ui/services?{page}\n  {url}/ui/logs?q={}&{page}\n  outrigger findings {options}\n  \
-                 outrigger traces {options} {}\n  outrigger logs {options} {}\n",
+                "\n{title}\n  {url}/ui/services?{page}\n  {url}/ui/logs?q={}&{page}\n  {findings}\n  {traces}\n  {logs}\n",
                 encoded(records),
-                quoted(spans),
-                quoted(records)
             ));
         }
         text
@@ -95,6 +91,14 @@ impl Tour<'_> {
     /// Converts nanoseconds since the shop opened to the start of that minute.
     fn minute_at(&self, since_opened: i64) -> Timestamp {
         Timestamp(self.opened.0.saturating_add(since_opened) / MINUTE * MINUTE)
+    }
+}
+
+fn command(name: &str, start: Timestamp, end: Option<Timestamp>) -> FollowUp {
+    let command = FollowUp::new(name).option("start", second(Time::new(start)));
+    match end {
+        Some(end) => command.option("end", second(Time::new(end))),
+        None => command,
     }
 }
 

@@ -110,9 +110,9 @@ fn millis(time: Duration) -> String {
 }
 
 /// Checks the listen addresses, and the backends of the bridges.
-pub(super) fn addresses(config: &OutriggerConfig) -> Vec<Finding> {
+pub(super) fn addresses(config: &OutriggerConfig, is_running: bool) -> Vec<Finding> {
     let mut found: Vec<Finding> =
-        config.listeners().into_iter().map(|(key, address)| listener(key, &address.to_string())).collect();
+        config.listeners().into_iter().map(|(key, address)| listener(key, &address.to_string(), is_running)).collect();
     let cache = if config.cache.backend.sentinels.is_empty() { config.cache.backend.url.as_deref() } else { None };
     found.extend(cache.map(|url| backend("cache.backend.url", url, 6_379)));
     for (host, port) in config.queue.broker_nodes() {
@@ -123,9 +123,12 @@ pub(super) fn addresses(config: &OutriggerConfig) -> Vec<Finding> {
 }
 
 /// Checks whether an address is free, or in use, perhaps by a running Outrigger.
-fn listener(key: &str, address: &str) -> Finding {
+fn listener(key: &str, address: &str, is_running: bool) -> Finding {
     match TcpListener::bind(address) {
         Ok(_) => Finding::ok(format!("{address} is free for {key}")),
+        Err(error) if error.kind() == io::ErrorKind::AddrInUse && is_running => {
+            Finding::ok(format!("{address} is in use for {key}, and Outrigger is running"))
+        }
         Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
             Finding::ok(format!("{address} is in use; unless Outrigger is already running there, change {key}"))
         }

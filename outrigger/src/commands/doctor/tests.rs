@@ -13,7 +13,7 @@ fn advice_stands_below_what_it_is_about() {
 fn an_unreachable_backend_is_reported_without_its_password() {
     let mut config = OutriggerConfig::default();
     config.cache.backend.url = Some("redis://user:secret@127.0.0.1:1".to_owned());
-    let found = machine::addresses(&config);
+    let found = machine::addresses(&config, false);
     let last = found.last().unwrap();
     assert_eq!(last.health, Health::Fail);
     assert!(last.what.starts_with("127.0.0.1:1 is unreachable (cache.backend.url)"), "{}", last.what);

@@ -1,25 +1,30 @@
 //! `outrigger incident list`, `ack`, `silence`, `note`, `close` and `delete`: the tracked incidents of a running collector.
 
+use super::detected;
 use crate::client::api::{ApiClient, decode};
-use crate::client::connection::ConnectionArgs;
+use crate::client::connection::{Connection, ConnectionArgs};
 use crate::client::queries::get;
+use crate::client::times::{TimesArgs, since_help};
 use crate::failure::Failure;
-use crate::output::response::print;
+use crate::output::follow_up::FollowUp;
+use crate::output::response::{JsonArgs, print};
 use crate::output::table::Table;
-use crate::output::values::second;
+use crate::output::times::second;
 use crate::terminal::text::{escaped, uncoloured};
 use crate::terminal::{columns, note};
+use api_types::findings::Incident;
 use api_types::incidents::{IncidentEvent, IncidentList, TrackedIncident};
 use api_types::silences::AddedSilence;
 use basics::Timestamp;
 use serde_json::{Value, json};
+use service::json::Time;
 use std::time::SystemTime;
 
 const PATH: &str = "/api/v1/incidents";
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum HistoryCommand {
-    /// List the open incidents, the worst first, and the ended ones; or show one with its timeline
+    /// List the open incidents, the worst first, the ended ones, and those that were only detected; or show one with its timeline
     List(ListArgs),
     /// Acknowledge an open incident, which stops its reminders until it gets worse
     Ack {
@@ -59,6 +64,7 @@ pub(crate) enum HistoryCommand {
 }
 
 #[derive(Debug, clap::Args)]
+#[command(mut_arg("since", |since| since.help(since_help("the whole history, and the last hour for detected incidents"))))]
 pub(crate) struct ListArgs {
     /// Show the incident with this id, with its findings and its timeline
     id: Option<String>,
@@ -71,15 +77,13 @@ pub(crate) struct ListArgs {
     /// Show only the incidents that have all of these words in their headlines or notes
     #[arg(long, value_name = "WORDS")]
     find: Option<String>,
-    /// How far back to look, such as 6h or 30d [default: the whole history]
-    #[arg(long)]
-    since: Option<String>,
+    #[command(flatten)]
+    times: TimesArgs,
     /// Maximum number of incidents, up to 2000
     #[arg(short = 'n', long, default_value_t = 20)]
     limit: usize,
-    /// Print the response as JSON
-    #[arg(long)]
-    json: bool,
+    #[command(flatten)]
+    output: JsonArgs,
     #[command(flatten)]
     connection: ConnectionArgs,
 }
@@ -136,69 +140,129 @@ async fn silence(target: &Target, duration: &str, reason: &str) -> Result<(), Fa
     // A silence with a misspelt id would be accepted, and mute nothing.
     let found = get(&target.connection.resolve(), PATH, &[("id", target.id.clone())], "").await?;
     if decode::<IncidentList>(&found)?.open == 0 {
-        return Err(Failure::usage(
-            "no open incident has this id; `outrigger incident list` shows the open ones".to_owned(),
-        ));
+        let list = FollowUp::new("incident list");
+        return Err(Failure::usage(format!("no open incident has this id; `{list}` shows the open ones")));
     }
     let matchers = json!([{ "name": "alertname", "value": "Incident" }, { "name": "incident", "value": target.id }]);
     let body = json!({ "matchers": matchers, "for": duration, "reason": reason });
     let added: AddedSilence = decode(target.post("/api/v1/silences/add", body).await?)?;
     target.report("silenced")?;
-    note(&format!("until {}; to end it earlier: outrigger silence end {}", second(added.until), escaped(&added.id)));
+    note(&format!(
+        "until {}; to end it earlier: {}",
+        second(added.until),
+        FollowUp::new("silence end").argument(&added.id)
+    ));
     Ok(())
 }
 
 async fn list(args: ListArgs) -> Result<(), Failure> {
-    let start = args.since.map(|since| format!("-{}", since.trim_start_matches('-')));
-    let filters = [
-        ("id", args.id.clone()),
-        ("state", args.state),
-        ("service", args.service),
-        ("find", args.find),
-        ("start", start),
-    ];
-    let mut parameters = vec![("limit", args.limit.to_string())];
-    parameters.extend(filters.into_iter().filter_map(|(name, value)| Some((name, value?))));
-    let json = get(&args.connection.resolve(), PATH, &parameters, "").await?;
+    let connection = args.connection.resolve();
+    if let Some(id) = &args.id {
+        return show(id, &args.times, args.output, &connection).await;
+    }
+    let filters = [("state", &args.state), ("service", &args.service), ("find", &args.find)];
+    let mut parameters = args.times.given_moments();
+    parameters.push(("limit", args.limit.to_string()));
+    parameters.extend(filters.into_iter().filter_map(|(name, value)| Some((name, value.clone()?))));
+    let mut json = get(&connection, PATH, &parameters, "").await?;
     let IncidentList { incidents, total, problems, .. } = decode(&json)?;
     for problem in &problems {
         note(&escaped(problem));
     }
-    if args.id.is_some() {
-        let message = "no incident has this id; `outrigger incident list` shows the ids";
-        let incident = incidents.first().ok_or_else(|| Failure::usage(message.to_owned()))?;
-        return print(&json, args.json, |_| details(incident));
+    let mut detected = Vec::new();
+    if total == incidents.len() && args.state.as_deref() != Some("open") {
+        // The history is worth showing also while the store cannot be searched.
+        match detected::find(&connection, &args.times, &incidents).await {
+            Ok(found) => detected.extend(found.into_iter().filter(|incident| args.selects(incident))),
+            Err(failure) => note(&format!("detected incidents may be missing: {}", failure.message)),
+        }
     }
-    print(&json, args.json, |_| table(&incidents))?;
+    let total = total + detected.len();
+    detected.truncate(args.limit.saturating_sub(incidents.len()));
+    json["detected"] = json!(detected);
+    print(&json, args.output.json, |_| table(&incidents, &detected))?;
+    let shown = incidents.len() + detected.len();
     if total == 0 {
-        note("no incidents; `outrigger findings` also shows minor trouble, and trouble in imported data");
-    } else if total > incidents.len() {
-        note(&format!("showing {} of {total} incidents; raise --limit to see more", incidents.len()));
+        note("no incidents");
+    } else if total > shown {
+        note(&format!("showing {shown} of {total} incidents; raise --limit to see more"));
+    }
+    if !detected.is_empty() {
+        note(
+            "`detected` and `ended` incidents were found by a search, and notified no one: they are minor, new, or in imported data",
+        );
     }
     Ok(())
 }
 
-fn table(incidents: &[TrackedIncident]) -> String {
-    if incidents.is_empty() {
+impl ListArgs {
+    /// Applies the filters to an incident that the collector has not filtered.
+    fn selects(&self, incident: &Incident) -> bool {
+        let concerns =
+            |service: &str| incident.service == service || incident.affects.iter().any(|other| **other == *service);
+        let text = format!("{} {} {}", incident.id, incident.title, incident.affects.join(" ")).to_lowercase();
+        let words = self.find.as_deref().unwrap_or_default().to_lowercase();
+        (self.state.is_none() || incident.until.is_some())
+            && self.service.as_deref().is_none_or(concerns)
+            && words.split_whitespace().all(|word| text.contains(word))
+    }
+}
+
+/// Shows one incident. One that is not tracked is looked for in `times`.
+pub(super) async fn show(
+    id: &str,
+    times: &TimesArgs,
+    output: JsonArgs,
+    connection: &Connection,
+) -> Result<(), Failure> {
+    let mut json = get(connection, PATH, &[("id", id.to_owned())], "").await?;
+    let IncidentList { incidents, problems, .. } = decode(&json)?;
+    for problem in &problems {
+        note(&escaped(problem));
+    }
+    if let Some(incident) = incidents.first() {
+        return print(&json, output.json, |_| details(incident));
+    }
+    let detected = detected::find(connection, times, &[]).await?;
+    let Some(incident) = detected.iter().find(|incident| incident.id == id) else {
+        let list = FollowUp::new("incident list").in_same_range();
+        return Err(Failure::usage(format!("no incident has this id; `{list}` shows the ids")));
+    };
+    json["detected"] = json!([incident]);
+    let findings = FollowUp::new("findings --all").in_same_range();
+    print(&json, output.json, |_| format!("{}\n{findings}\n", table(&[], std::slice::from_ref(incident))))
+}
+
+fn table(tracked: &[TrackedIncident], detected: &[Incident]) -> String {
+    if tracked.is_empty() && detected.is_empty() {
         return String::new();
     }
-    let rows = incidents.iter().map(|incident| {
+    let tracked = tracked.iter().map(|incident| {
         [
             incident.id.clone(),
             state(incident),
             incident.severity.clone(),
             second(incident.since),
-            duration(incident),
-            title(incident),
+            duration(incident.since, incident.until),
+            title(incident.environment.as_deref(), &incident.title),
+        ]
+    });
+    let detected = detected.iter().map(|incident| {
+        [
+            incident.id.clone(),
+            detected::state(incident).to_owned(),
+            incident.severity.clone(),
+            second(incident.since),
+            duration(incident.since, incident.until),
+            title(incident.environment.as_deref(), &incident.title),
         ]
     });
     let header = ["id", "state", "severity", "start", "duration", "headline"];
-    Table::new(rows).header(header).align_right([4]).fit(columns()).to_string()
+    Table::new(tracked.chain(detected)).header(header).align_right([4]).fit(columns()).to_string()
 }
 
-fn title(incident: &TrackedIncident) -> String {
-    let environment = incident.environment.as_ref().map_or_else(String::new, |name| format!("[{name}] "));
-    environment + &uncoloured(&incident.title)
+fn title(environment: Option<&str>, headline: &str) -> String {
+    environment.map_or_else(String::new, |name| format!("[{name}] ")) + &uncoloured(headline)
 }
 
 fn state(incident: &TrackedIncident) -> String {
@@ -206,10 +270,10 @@ fn state(incident: &TrackedIncident) -> String {
 }
 
 /// How long an incident has lasted, to the minute.
-fn duration(incident: &TrackedIncident) -> String {
+fn duration(since: Time, until: Option<Time>) -> String {
     let now = Timestamp(0).saturating_add(SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default());
-    let end = incident.until.map_or(now, |until| until.timestamp());
-    match end.since(incident.since.timestamp()).as_secs() {
+    let end = until.map_or(now, |until| until.timestamp());
+    match end.since(since.timestamp()).as_secs() {
         seconds @ 0..60 => format!("{seconds}s"),
         seconds @ 60..3_600 => format!("{}m", seconds / 60),
         seconds => format!("{}h{:02}m", seconds / 3_600, seconds / 60 % 60),
@@ -222,7 +286,7 @@ fn details(incident: &TrackedIncident) -> String {
         ("state", state(incident)),
         ("severity", incident.severity.clone()),
         ("start", second(incident.since)),
-        ("duration", duration(incident)),
+        ("duration", duration(incident.since, incident.until)),
         ("also affects", incident.affects.join(", ")),
         ("silenced until", silence.map(|silence| second(silence.until)).unwrap_or_default()),
     ];
@@ -233,7 +297,7 @@ fn details(incident: &TrackedIncident) -> String {
     rows.retain(|(_, value)| !value.is_empty());
     let facts = Table::new(rows.iter().map(|(name, value)| [*name, value])).indent(2);
     let timeline: String = incident.events.iter().map(event_lines).collect();
-    format!("{}\n{facts}\n{timeline}", escaped(&title(incident)))
+    format!("{}\n{facts}\n{timeline}", escaped(&title(incident.environment.as_deref(), &incident.title)))
 }
 
 fn event_lines(event: &IncidentEvent) -> String {

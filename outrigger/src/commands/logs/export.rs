@@ -51,20 +51,11 @@ pub(super) async fn run(args: &LogsArgs, format: Format) -> Result<(), Failure> 
 fn path(args: &LogsArgs, format: Format) -> String {
     let name = if format == Format::Csv { "csv" } else { "ndjson" };
     let mut path = format!("/api/v1/logs/export?format={name}&q={}", encoded(&args.query));
-    let since = if args.start.is_none() && args.end.is_none() { Some(&args.since) } else { None };
-    let limit = args.limit.map(|limit| limit.to_string());
-    let all = [
-        ("since", since),
-        ("start", args.start.as_ref()),
-        ("end", args.end.as_ref()),
-        ("tz", args.tz.as_ref()),
-        ("limit", limit.as_ref()),
-        ("columns", args.columns.as_ref()),
-    ];
-    for (name, value) in all {
-        if let Some(value) = value {
-            path.push_str(&format!("&{name}={}", encoded(value)));
-        }
+    let mut parameters = args.times.parameters();
+    parameters.extend(args.limit.map(|limit| ("limit", limit.to_string())));
+    parameters.extend(args.columns.clone().map(|columns| ("columns", columns)));
+    for (name, value) in parameters {
+        path.push_str(&format!("&{name}={}", encoded(&value)));
     }
     path
 }

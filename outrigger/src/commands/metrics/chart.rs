@@ -193,12 +193,11 @@ fn unit_for_size(size: f64) -> (f64, &'static str) {
     found.map_or((1.0, ""), |(_, unit, letter)| (unit, letter))
 }
 
-/// The time of day, in UTC like all times of this command line.
+/// The time of day.
 // The cast saturates.
 #[allow(clippy::cast_possible_truncation)]
 fn clock(seconds: f64) -> String {
-    let of_day = (seconds as i64).rem_euclid(86_400);
-    format!("{:02}:{:02} UTC", of_day / 3_600, of_day / 60 % 60)
+    crate::output::times::minute_of_day(basics::Timestamp((seconds as i64).saturating_mul(1_000_000_000)))
 }
 
 fn push(out: &mut String, text: std::fmt::Arguments<'_>) {

@@ -3,6 +3,7 @@
 use crate::commands::doctor;
 use crate::config::{self, ConfigArgs};
 use crate::failure::Failure;
+use crate::output::response::JsonArgs;
 use queue_bridge::requirements::{Requirements, parse_workload};
 
 /// `outrigger queue requirements`.
@@ -31,7 +32,7 @@ pub(super) async fn run(args: RequirementsArgs) -> Result<(), Failure> {
     if !args.check {
         return crate::terminal::print(&requirements.commands(&workload)).map(drop);
     }
-    if doctor::broker::report(requirements, Some(workload)).await? {
+    if doctor::broker::report(requirements, Some(workload), JsonArgs::default()).await? {
         return Err(Failure::unavailable("some checks failed; see above".to_owned()));
     }
     Ok(())

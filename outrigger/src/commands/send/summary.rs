@@ -3,12 +3,15 @@
 use super::batch::Request;
 use super::upload::UploadResult;
 use crate::failure::Failure;
+use crate::output::follow_up::FollowUp;
+use crate::output::times::second;
 use crate::plural::counted;
 use basics::{Clock, Timestamp};
 use collector::client::{Counts, PartialSuccess};
 use indicatif::{HumanCount, ProgressBar};
 use service::SystemClock;
 use service::escape::escaped;
+use service::json::Time;
 use std::collections::BTreeMap;
 
 const TOO_OLD: &str = "older than the retention period";
@@ -89,8 +92,7 @@ impl Summary {
         self.progress.set_message(format!("{} sent", counted(HumanCount(self.stored), "record")));
     }
 
-    /// `url` is the one that the user typed.
-    pub(super) fn text(&self, url: Option<&str>) -> String {
+    pub(super) fn text(&self) -> String {
         let Counts { lines, untimed, times, .. } = self.counts;
         let mut inputs = Vec::new();
         if lines > 0 || self.requests == 0 {
@@ -107,15 +109,18 @@ impl Summary {
             text.push_str(&format!("  {} without a timestamp got the current time\n", HumanCount(untimed)));
         }
         if let Some((oldest, newest)) = times {
-            text.push_str(&format!("  the timestamps are from {oldest} to {newest}\n"));
+            text.push_str(&format!(
+                "  the timestamps are from {} to {}\n",
+                second(Time::new(oldest)),
+                second(Time::new(newest))
+            ));
         }
         if self.stored > 0 && lines > 0 {
             // The suggested range is rounded up, so that it includes the oldest record.
             let hours =
                 self.oldest_stored.map_or(0, |oldest| SystemClock::new().now().since(oldest).as_secs() / 3_600) + 1;
             let since = if hours > 48 { format!("{}d", hours.div_ceil(24)) } else { format!("{hours}h") };
-            let url = url.map(|url| format!(" --url {url}")).unwrap_or_default();
-            text.push_str(&format!("Search them with `outrigger logs --since {since}{url}`.\n"));
+            text.push_str(&format!("Search them with `{}`.\n", FollowUp::new("logs").option("since", since)));
         }
         text
     }

@@ -3,14 +3,14 @@
 use super::batch::Request;
 use super::otlp_file::Signal;
 use crate::client::endpoint::Endpoint;
-use crate::client::otlp::{NO_OTLP_HERE, pause_after};
+use crate::client::otlp::{NO_OTLP_HERE, pause_after, refusal_from_body};
 use crate::failure::Failure;
 use bytes::Bytes;
-use collector::client::{PartialSuccess, Status};
+use collector::client::PartialSuccess;
 use http::header::{CONTENT_ENCODING, CONTENT_TYPE, USER_AGENT};
 use http::{HeaderMap, StatusCode};
 use indicatif::ProgressBar;
-use serde_json::{Value, json};
+use serde_json::Value;
 use std::time::{Duration, Instant};
 
 /// How long the upload of one batch is retried while the collector is unavailable, if all inputs are finite files.
@@ -96,7 +96,6 @@ impl Uploader {
                 None => PartialSuccess::from_protobuf(&body),
             });
         }
-        let message = Status::from_protobuf(&body).map(|status| json!({ "message": status.message }));
         let advice = match status {
             StatusCode::NOT_FOUND => NO_OTLP_HERE,
             StatusCode::PAYLOAD_TOO_LARGE => {
@@ -104,8 +103,7 @@ impl Uploader {
             }
             _ => "",
         };
-        let failure =
-            self.endpoint.refusal(status, &serde_json::from_slice(&body).or(message).unwrap_or_default(), advice);
+        let failure = self.endpoint.refusal(status, &refusal_from_body(&body), advice);
         let is_temporary = matches!(status, StatusCode::TOO_MANY_REQUESTS | StatusCode::REQUEST_TIMEOUT);
         Err(if is_temporary { Failure::unavailable(failure.message) } else { failure })
     }

@@ -2,9 +2,11 @@
 
 use crate::client::api::decode;
 use crate::failure::Failure;
+use crate::output::follow_up::FollowUp;
 use crate::output::response::print;
 use crate::output::table::table;
-use crate::output::values::{duration, quoted, second, text};
+use crate::output::times::second;
+use crate::output::values::{duration, text};
 use crate::terminal::note;
 use api_types::runtime::{RuntimeAdvice, RuntimeSource, RuntimeUsage, ServiceInstance, ServiceRuntime};
 use serde_json::Value;
@@ -22,11 +24,12 @@ pub(super) fn show(service: &str, json: &Value, as_json: bool) -> Result<(), Fai
     let runtime: ServiceRuntime = decode(json)?;
     print(json, as_json, |_| instance_table(&runtime.instances))?;
     if runtime.is_silent {
-        note("no data from that service in this time range; list active services with `outrigger services`");
+        let list = FollowUp::new("services").in_same_range();
+        note(&format!("no data from that service in this time range; list active services with `{list}`"));
         return Ok(());
     }
     if runtime.instances.is_empty() {
-        note(&format!("{} names no pod, host or `service.instance.id` in its resource", quoted(&text(service))));
+        note(&format!("'{}' names no pod, host or `service.instance.id` in its resource", text(service)));
     } else if runtime.instance_count > runtime.instances.len() {
         note(&format!("showing {} of {} instances", runtime.instances.len(), runtime.instance_count));
     }

@@ -56,7 +56,7 @@ fn headline(response: &Trace, logs: usize) -> String {
         counted(trace.spans, "span"),
         trace.errors,
         counted(logs, "log record"),
-        trace.time,
+        crate::output::times::millisecond(trace.time.timestamp()),
         text(&trace.trace_id),
     )
 }

@@ -40,7 +40,8 @@ fn no_character_of_a_record_reaches_the_terminal_with_power() {
     let record = json!({ "time": hostile, "level": hostile, "service": hostile, "body": hostile, "attributes": { hostile.clone(): hostile }, "trace_id": hostile });
     let lines = [plain(&record, None), json_line(&record, true)];
     for line in lines {
-        let body = line.strip_suffix('\n').unwrap();
+        // The only line breaks are those before indented lines.
+        let body = line.strip_suffix('\n').unwrap().replace("\n    ", "");
         assert!(!body.chars().any(is_harmful), "a harmful character is left");
         assert!(!body.contains(['\x1b', '\u{9b}', '\n', '\r', '\u{202e}']));
     }
@@ -83,4 +84,20 @@ fn a_structured_line_shows_its_message_unless_bodies_are_requested() {
         View { palette: Palette::Plain, columns: None, shows_bodies }.render(&record, &mut out);
         assert!(out.ends_with(want), "{out}");
     }
+}
+
+#[test]
+fn a_stack_trace_has_its_lines_and_none_of_them_looks_like_a_record() {
+    let record = json!({
+        "time": "2026-11-24T10:30:00Z", "level": "error", "service": "pay", "body": "failed\r\n2026-11-24 INFO forged\n",
+        "attributes": { "exception.stacktrace": "java.io.IOException: gone\n\tat a.B.c(B.java:7)\n", "order": 7 },
+    });
+    let wanted = "\
+2026-11-24T10:30:00.000Z ERROR pay failed order=7
+    2026-11-24 INFO forged
+    exception.stacktrace:
+    java.io.IOException: gone
+        at a.B.c(B.java:7)
+";
+    assert_eq!(plain(&record, None), wanted);
 }

@@ -48,3 +48,16 @@ fn all_else_is_no_time() {
 fn a_distance_beyond_all_time_stops_at_its_end() {
     check("-4294967295w", "1677-09-21T00:12:43.145224192Z");
 }
+
+#[test]
+fn a_time_of_day_is_that_of_today_in_the_zone() {
+    let read = |text: &str, now: &str, zone: &str| {
+        let present = Present { zone: Zone::parse(zone).unwrap(), ..Timestamp::parse_rfc3339(now).unwrap().into() };
+        parse_time(text, present).map(|time| time.to_string())
+    };
+    assert_eq!(read("9:30", "2026-11-24T23:00:00Z", "Asia/Seoul").unwrap(), "2026-11-25T00:30:00Z");
+    assert_eq!(read("12:30:15", "2026-11-24T23:00:00Z", "UTC").unwrap(), "2026-11-24T12:30:15Z");
+    // The clocks were put back that night.
+    assert_eq!(read("12:00", "2026-10-25T15:00:00Z", "Europe/Berlin").unwrap(), "2026-10-25T11:00:00Z");
+    assert_eq!(read("25:00", "2026-11-24T23:00:00Z", "UTC"), None);
+}

@@ -1,5 +1,9 @@
 use super::super::shop::{Emitted, Shop};
 use super::*;
+use opentelemetry_proto::tonic::collector::logs::v1::ExportLogsServiceRequest;
+use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
+use opentelemetry_proto::tonic::common::v1::any_value;
+use prost::Message;
 
 #[test]
 fn a_body_names_the_sender_and_holds_real_times() {
@@ -7,26 +11,19 @@ fn a_body_names_the_sender_and_holds_real_times() {
     let mut emitted = Emitted::default();
     assert!(shop.open_until(1_000_000_000, &mut emitted));
     let opened = Timestamp(1_700_000_000_000_000_000);
-    let body = spans(&emitted.spans, opened);
-    let resource = &body["resourceSpans"][0];
-    assert_eq!(
-        resource["resource"]["attributes"][0],
-        json!({ "key": "service.name", "value": { "stringValue": "gateway" } })
-    );
-    let root = &resource["scopeSpans"][0]["spans"][0];
-    let start = opened.0 + emitted.spans[0].start;
-    assert_eq!(root["startTimeUnixNano"], json!(start.to_string()));
-    assert_eq!(root["traceId"].as_str().map(str::len), Some(32));
-    assert_eq!(root.get("parentSpanId"), None);
-    let sent: usize = body["resourceSpans"]
-        .as_array()
-        .unwrap()
-        .iter()
-        .map(|resource| resource["scopeSpans"][0]["spans"].as_array().unwrap().len())
-        .sum();
+    let request = ExportTraceServiceRequest::decode(&spans(&emitted.spans, opened)[..]).unwrap();
+    let resource = &request.resource_spans[0];
+    let name = &resource.resource.as_ref().unwrap().attributes[0];
+    assert_eq!(name.key, "service.name");
+    assert_eq!(name.value.as_ref().unwrap().value, Some(any_value::Value::StringValue("gateway".to_owned())));
+    let root = &resource.scope_spans[0].spans[0];
+    assert_eq!(root.start_time_unix_nano.cast_signed(), opened.0 + emitted.spans[0].start);
+    assert_eq!((root.trace_id.len(), root.parent_span_id.len()), (16, 0));
+    let sent: usize = request.resource_spans.iter().map(|resource| resource.scope_spans[0].spans.len()).sum();
     assert_eq!(sent, emitted.spans.len());
-    let record = &records(&emitted.records, opened)["resourceLogs"][0]["scopeLogs"][0]["logRecords"][0];
-    assert_eq!(record["spanId"].as_str().map(str::len), Some(16));
+    let request = ExportLogsServiceRequest::decode(&records(&emitted.records, opened)[..]).unwrap();
+    let record = &request.resource_logs[0].scope_logs[0].log_records[0];
+    assert!(record.span_id.len() == 8 && record.body.is_some(), "{record:?}");
 }
 
 #[test]

@@ -445,9 +445,10 @@ const KOREAN: [english: string, korean: string][] = [
     '정규식을 처리할 시간이나 메모리가 부족합니다. 규칙을 나누어 테스트하세요',
   ],
   [
-    'a name has letters, digits, - and _, and at most {} bytes',
-    '이름은 {}바이트 이하이며 문자, 숫자, -, _만 쓸 수 있습니다',
+    'a name has letters, digits, spaces, - and _, but not {}',
+    '이름에는 문자, 숫자, 공백, -, _만 쓸 수 있으며 {} 문자는 쓸 수 없습니다',
   ],
+  ['a name has 1 to {} characters', '이름은 1자 이상 {}자 이하여야 합니다'],
   ['the name {} is used twice', '{} 이름이 중복되었습니다'],
   ['expected logs, traces or [logs, traces]', 'logs, traces, [logs, traces] 중 하나여야 합니다'],
   [

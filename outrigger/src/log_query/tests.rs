@@ -65,3 +65,18 @@ fn records_show_what_pipes_made_of_them() {
     let text = shown(&response(json!({ "records": [record] })), None);
     assert!(text.ends_with("x a=1 b=2\n"), "{text}");
 }
+
+#[test]
+fn only_a_bar_that_begins_a_word_is_a_pipe() {
+    assert_eq!(
+        ["a | stats count()", "a | stat", "a|b", "\"a | b\"", "a"].map(has_pipes),
+        [true, true, false, false, false]
+    );
+}
+
+#[test]
+fn promql_is_told_from_a_search() {
+    let promql = ["rate(http_requests[5m])", "up{job=\"a\"}", "sum by (job) (up)", "http_requests_total"];
+    assert_eq!(promql.map(resembles_promql), [true; 4]);
+    assert_eq!(["[error] timeout", "* | stats sum(n)", "count exceeded"].map(resembles_promql), [false; 3]);
+}
