@@ -1,7 +1,6 @@
 // Opens pages of the web UI in Chromium, for the benchmarks that measure pages.
 //
 // Each line of the input is a URL. Each line of the output lists the API requests that the page made, as JSON.
-// Times in milliseconds may follow the URL. It is then opened in one tab for each, whose clock stands still at that time.
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { createInterface } from 'node:readline';
@@ -9,8 +8,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 // A page is complete when it has had no request in flight for this long.
 const QUIET_MS = 600;
-// The navigation sends its last requests 2.5 seconds after a page has started.
-const TAB_QUIET_MS = 3500;
 const TIMEOUT_MS = 1_500_000;
 const BROWSERS = [process.env.CHROMIUM, '/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'];
 
@@ -23,7 +20,7 @@ async function problemOf(response) {
   return /"cut_short":"\w+"/.exec(text)?.[0] ?? null;
 }
 
-async function visit(page, url, quietMs = QUIET_MS) {
+async function visit(page, url) {
   const requests = [];
   let inFlight = 0;
   let busyAt = Date.now();
@@ -51,18 +48,10 @@ async function visit(page, url, quietMs = QUIET_MS) {
     await sleep(QUIET_MS / 2);
     // On a busy machine, drawing one result may delay the next request.
     await page.evaluate(() => new Promise((resolve) => requestIdleCallback(resolve, { timeout: 5000 })));
-  } while (inFlight > 0 || Date.now() - busyAt < quietMs);
+  } while (inFlight > 0 || Date.now() - busyAt < QUIET_MS);
   page.off('request', watch);
   page.off('pageerror', crashed);
   await page.goto('about:blank');
-  return requests;
-}
-
-async function visitInTab(context, url, clockMs) {
-  const tab = await context.newPage();
-  await tab.addInitScript((time) => (Date.now = () => time), clockMs);
-  const requests = await visit(tab, url, TAB_QUIET_MS);
-  await tab.close();
   return requests;
 }
 
@@ -71,9 +60,7 @@ const executablePath = BROWSERS.find((path) => path && existsSync(path));
 const browser = await chromium.launch({ executablePath, chromiumSandbox: process.getuid?.() !== 0 });
 const context = await browser.newContext({ viewport: { width: 1440, height: 2000 }, reducedMotion: 'reduce' });
 const page = await context.newPage();
-for await (const line of createInterface({ input: process.stdin })) {
-  const [url, ...clocks] = line.split(' ');
-  const visits = clocks.length > 0 ? clocks.map((clock) => visitInTab(context, url, Number(clock))) : [visit(page, url)];
-  console.log(JSON.stringify((await Promise.all(visits)).flat()));
+for await (const url of createInterface({ input: process.stdin })) {
+  console.log(JSON.stringify(await visit(page, url)));
 }
 await browser.close();

@@ -1,37 +1,27 @@
 //! `bench broker`: a queue-bridge on RabbitMQ and on Kafka, beside a direct client with the same guarantees.
 //!
 //! Messages have 1 KiB. Every publish waits for the broker's confirm, and every message is acknowledged after it was received.
-//! The broker, the queue-bridge and the clients share one machine. For each broker:
-//! - `publish_ratio`, `consume_ratio`: messages a second in batches, through the queue-bridge over directly;
-//! - `cycle_ratio`: the same for both steps together;
-//! - `single_extra_ms`: how much longer the median single publish takes through the queue-bridge;
-//! - `three_keys_ratio`: the queue-bridge's CPU time for consuming messages with three ordering keys, over that without keys;
-//! - `memory_ratio`: the queue-bridge's resident memory with 1,000,000 waiting messages, over that with 1,000.
+//! The broker, the queue-bridge and the clients share one machine.
 //!
-//! Start at [`run`].
+//! Start at [`compare`].
 
-mod baseline;
 mod bridge;
 #[cfg(feature = "kafka")]
 mod kafka;
 mod rabbitmq;
 
-use crate::process::{process_cpu, process_memory_kib, with_cpu_ms};
-use crate::report::{Report, scratch_dir};
-use crate::stats::{median, millis, p50};
-use baseline::Builds;
+use crate::harness::load::in_parallel;
+use crate::harness::process::{process_memory_mib, with_cpu};
+use crate::harness::stats::{micros_each, millis, p50};
+use crate::harness::{OURS, Run};
 use bridge::Bridge;
-use std::io;
+use clap::{Parser, ValueEnum};
 use std::path::Path;
-use std::thread;
 use std::time::{Duration, Instant};
-use testkit::kafka::{Kafka, KafkaPlan};
+use std::{fs, io, thread};
 use testkit::rabbitmq::RabbitMq;
 
-/// The brokers, each of which can be measured alone.
-pub const BROKERS: [&str; 2] = ["rabbitmq", "kafka"];
-
-const ROUNDS: usize = 5;
+const ROUNDS: u32 = 5;
 /// Rounds that do not count. Kafka's JVM compiles during them.
 const WARM_UP_ROUNDS: usize = 2;
 /// Publishers at once, and HTTP consumers at once.
@@ -40,12 +30,36 @@ const CLIENTS: usize = 2;
 const BATCH: usize = 1_000;
 /// Messages of one round, which then takes a few seconds.
 const RABBITMQ_MESSAGES: usize = 30_000;
+#[cfg(feature = "kafka")]
 const KAFKA_MESSAGES: usize = 200_000;
 const PAYLOAD_BYTES: usize = 1024;
 const SINGLE_PUBLISHES: usize = 200;
-const BACKLOGS: [usize; 2] = [1_000, 1_000_000];
+const BACKLOG: usize = 1_000_000;
 /// Time for the queue-bridge to fetch ahead, and for its allocator to return free memory.
 const SETTLING_TIME: Duration = Duration::from_secs(12);
+
+/// The settings of a run.
+#[derive(Debug, Parser)]
+pub(crate) struct BrokerSettings {
+    /// The brokers to measure.
+    #[arg(default_values = ["rabbitmq", "kafka"])]
+    brokers: Vec<Broker>,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+enum Broker {
+    Rabbitmq,
+    Kafka,
+}
+
+/// A running broker.
+struct Backend<'a> {
+    name: &'static str,
+    url: String,
+    direct: &'a dyn Side,
+    /// The messages of one round.
+    messages: usize,
+}
 
 /// A way to one topic with one subscription.
 trait Side: Sync {
@@ -56,130 +70,6 @@ trait Side: Sync {
     fn consume(&self, count: usize) -> io::Result<()>;
 }
 
-/// Measures both brokers, or one of [`BROKERS`]. The figures of one alone are not kept.
-pub fn run(only: Option<&str>) -> io::Result<()> {
-    let dir = scratch_dir()?;
-    let mut report = Report::begin("broker", dir.path());
-    let mut stats = Vec::new();
-    for name in BROKERS.into_iter().filter(|name| only.is_none_or(|only| only == *name)) {
-        let dir = dir.path().join(name);
-        std::fs::create_dir_all(&dir)?;
-        report.line(&format!("\n{name}"));
-        let measured = if name == "kafka" { on_kafka(&dir, &mut report)? } else { on_rabbitmq(&dir, &mut report)? };
-        stats.extend(measured.map(|(statistic, value)| (format!("{name}_{statistic}"), format!("{value:.2}"))));
-    }
-    if only.is_some() {
-        for (name, value) in &stats {
-            report.line(&format!("{name}={value}"));
-        }
-        return Ok(());
-    }
-    report.end(&Vec::from_iter(stats.iter().map(|(name, value)| (name.as_str(), value.clone()))), 0)
-}
-
-/// Compares this build with the binary `earlier`, on both brokers or one of [`BROKERS`].
-pub fn run_with_baseline(only: Option<&str>, earlier: &Path) -> io::Result<()> {
-    let dir = scratch_dir()?;
-    let mut report = Report::begin("broker", dir.path());
-    for name in BROKERS.into_iter().filter(|name| only.is_none_or(|only| only == *name)) {
-        let dir = dir.path().join(name);
-        std::fs::create_dir_all(&dir)?;
-        report.line(&format!("\n{name}"));
-        if name == "kafka" {
-            let broker = Kafka::start(&dir, &KafkaPlan { is_full_speed: true, ..KafkaPlan::default() })?;
-            let builds = start_builds(earlier, &dir, &format!("kafka://{}", broker.servers()))?;
-            builds.compare_consumption(KAFKA_MESSAGES, &mut report)?;
-            builds.compare_idle(&mut report)?;
-        } else {
-            let broker = RabbitMq::start(&dir)?;
-            start_builds(earlier, &dir, &broker.url())?.compare_consumption(RABBITMQ_MESSAGES, &mut report)?;
-        }
-    }
-    Ok(())
-}
-
-fn start_builds(earlier: &Path, dir: &Path, url: &str) -> io::Result<Builds> {
-    Ok(Builds {
-        earlier: Bridge::start_baseline(earlier, &dir.join("baseline"), url)?,
-        current: Bridge::start(&dir.join("bridge"), url)?,
-    })
-}
-
-type Stats = [(&'static str, f64); 6];
-
-fn on_rabbitmq(dir: &Path, report: &mut Report) -> io::Result<Stats> {
-    let broker = RabbitMq::start(dir)?;
-    let start_bridge = || Bridge::start(&dir.join("bridge"), &broker.url());
-    compare(&rabbitmq::Direct::connect(&broker.url())?, &start_bridge, RABBITMQ_MESSAGES, report)
-}
-
-#[cfg(feature = "kafka")]
-fn on_kafka(dir: &Path, report: &mut Report) -> io::Result<Stats> {
-    let broker = Kafka::start(dir, &KafkaPlan { is_full_speed: true, ..KafkaPlan::default() })?;
-    let start_bridge = || Bridge::start(&dir.join("bridge"), &format!("kafka://{}", broker.servers()));
-    compare(&kafka::Direct::connect(&broker.servers())?, &start_bridge, KAFKA_MESSAGES, report)
-}
-
-#[cfg(not(feature = "kafka"))]
-fn on_kafka(_: &Path, _: &mut Report) -> io::Result<Stats> {
-    Err(io::Error::other("this build has no Kafka client; run `cargo xtask bench broker`"))
-}
-
-/// Runs rounds of `count` messages on both sides in turn.
-fn compare(
-    direct: &dyn Side,
-    start_bridge: &dyn Fn() -> io::Result<Bridge>,
-    count: usize,
-    report: &mut Report,
-) -> io::Result<Stats> {
-    let first = start_bridge()?;
-    let bridge = &first;
-    for _ in 0..WARM_UP_ROUNDS {
-        Round::new(direct, count, bridge)?;
-        Round::new(bridge, count, bridge)?;
-    }
-    report.line(
-        "             direct: publish/s consume/s single ms   bridge: publish/s CPU us consume/s CPU us single ms",
-    );
-    let mut rounds = Vec::new();
-    for number in 1..=ROUNDS {
-        let theirs = Round::new(direct, count, bridge)?;
-        let ours = Round::new(bridge, count, bridge)?;
-        let rate = |step: Step| count as f64 / step.time.as_secs_f64();
-        let cpu_us = |step: Step| step.bridge_cpu.as_secs_f64() * 1e6 / count as f64;
-        report.line(&format!(
-            "round {number} {:>22.0} {:>9.0} {:>9.2} {:>19.0} {:>6.1} {:>9.0} {:>6.1} {:>9.2}",
-            rate(theirs.publish),
-            rate(theirs.consume),
-            millis(theirs.single),
-            rate(ours.publish),
-            cpu_us(ours.publish),
-            rate(ours.consume),
-            cpu_us(ours.consume),
-            millis(ours.single),
-        ));
-        rounds.push((theirs, ours));
-    }
-    let unordered_cpu = median(&Vec::from_iter(rounds.iter().map(|(_, ours)| millis(ours.consume.bridge_cpu))));
-    let three_keys_ratio = cpu_ms_with_keys(bridge, count)? / unordered_cpu;
-    report.line(&format!("three ordering keys take {three_keys_ratio:.2} times the CPU time"));
-    // A new process, which has no memory left over from the rounds.
-    drop(first);
-    let memory_ratio = memory_ratio(&start_bridge()?, report)?;
-    let ratio = |time: fn(&Round) -> Duration| {
-        median(&Vec::from_iter(rounds.iter().map(|(theirs, ours)| time(theirs).div_duration_f64(time(ours)))))
-    };
-    let extra_ms = rounds.iter().map(|(theirs, ours)| millis(ours.single) - millis(theirs.single));
-    Ok([
-        ("publish_ratio", ratio(|round| round.publish.time)),
-        ("consume_ratio", ratio(|round| round.consume.time)),
-        ("cycle_ratio", ratio(|round| round.publish.time + round.consume.time)),
-        ("single_extra_ms", median(&Vec::from_iter(extra_ms))),
-        ("three_keys_ratio", three_keys_ratio),
-        ("memory_ratio", memory_ratio),
-    ])
-}
-
 /// What one side took in a round.
 struct Round {
     publish: Step,
@@ -188,59 +78,112 @@ struct Round {
     single: Duration,
 }
 
-#[derive(Clone, Copy)]
 struct Step {
-    time: Duration,
-    bridge_cpu: Duration,
+    per_second: f64,
+    bridge_cpu_us: f64,
+}
+
+pub(crate) fn measure(settings: &BrokerSettings, run: &mut Run) -> io::Result<()> {
+    for broker in &settings.brokers {
+        let dir = run.dir().join(format!("{broker:?}"));
+        fs::create_dir_all(&dir)?;
+        match broker {
+            Broker::Rabbitmq => on_rabbitmq(&dir, run)?,
+            Broker::Kafka => on_kafka(&dir, run)?,
+        }
+    }
+    Ok(())
+}
+
+fn on_rabbitmq(dir: &Path, run: &mut Run) -> io::Result<()> {
+    let broker = RabbitMq::start(dir)?;
+    let direct = rabbitmq::Direct::connect(&broker.url())?;
+    compare(&Backend { name: "RabbitMQ", url: broker.url(), direct: &direct, messages: RABBITMQ_MESSAGES }, dir, run)
+}
+
+#[cfg(feature = "kafka")]
+fn on_kafka(dir: &Path, run: &mut Run) -> io::Result<()> {
+    use testkit::kafka::{Kafka, KafkaPlan};
+    let broker = Kafka::start(dir, &KafkaPlan { is_full_speed: true, ..KafkaPlan::default() })?;
+    let direct = kafka::Direct::connect(&broker.servers())?;
+    let url = format!("kafka://{}", broker.servers());
+    compare(&Backend { name: "Kafka", url, direct: &direct, messages: KAFKA_MESSAGES }, dir, run)
+}
+
+#[cfg(not(feature = "kafka"))]
+fn on_kafka(_: &Path, _: &mut Run) -> io::Result<()> {
+    Err(io::Error::other("this build has no Kafka client; run `cargo xtask bench broker`"))
+}
+
+/// Runs rounds on both sides in turn, and then measures the queue-bridge alone.
+fn compare(backend: &Backend<'_>, dir: &Path, run: &mut Run) -> io::Result<()> {
+    let count = run.size(backend.messages).next_multiple_of(CLIENTS * BATCH);
+    let bridge = Bridge::start(&dir.join("bridge"), &backend.url)?;
+    for _ in 0..WARM_UP_ROUNDS {
+        Round::measure(backend.direct, count, &bridge)?;
+        Round::measure(&bridge, count, &bridge)?;
+    }
+    for _ in 0..run.rounds(ROUNDS) {
+        let theirs = Round::measure(backend.direct, count, &bridge)?;
+        let ours = Round::measure(&bridge, count, &bridge)?;
+        let table = run.table(backend.name);
+        for (side, round) in [(OURS, &ours), ("direct", &theirs)] {
+            table.add("publish in batches, messages/s", side, round.publish.per_second);
+            table.add("consume in batches, messages/s", side, round.consume.per_second);
+            table.add("single publish, ms", side, millis(round.single));
+        }
+        table.add("publish in batches, CPU µs", OURS, ours.publish.bridge_cpu_us);
+        table.add("consume in batches, CPU µs", OURS, ours.consume.bridge_cpu_us);
+    }
+    bridge.allow_runs()?;
+    bridge.publish_with_keys(count)?;
+    let keyed = Step::measure(count, &bridge, || bridge.consume(count))?;
+    run.table(backend.name).add("consume with three ordering keys, CPU µs", OURS, keyed.bridge_cpu_us);
+    // A new process has no memory left over from the rounds.
+    drop(bridge);
+    measure_memory(&Bridge::start(&dir.join("bridge"), &backend.url)?, backend.name, run)
+}
+
+fn measure_memory(bridge: &Bridge, title: &str, run: &mut Run) -> io::Result<()> {
+    let mut waiting = 0;
+    for backlog in [BATCH, run.size(BACKLOG)] {
+        // A consumer is at work, so the queue-bridge holds all that it may.
+        in_parallel(0..CLIENTS, |_| bridge.publish((backlog - waiting + BATCH) / CLIENTS, BATCH / CLIENTS))?;
+        bridge.consume(BATCH)?;
+        waiting = backlog;
+        thread::sleep(run.duration(SETTLING_TIME));
+        run.note(&format!("{title}: the subscription reports {} of {backlog} waiting messages", bridge.depth()?));
+        let memory = process_memory_mib(bridge.process_id())?;
+        run.table(title).add(&format!("memory with {backlog} waiting messages, MiB"), OURS, memory);
+    }
+    Ok(())
 }
 
 impl Round {
-    fn new(side: &dyn Side, count: usize, bridge: &Bridge) -> io::Result<Round> {
-        let timed = |work: &dyn Fn() -> io::Result<()>| -> io::Result<Step> {
+    fn measure(side: &dyn Side, count: usize, bridge: &Bridge) -> io::Result<Round> {
+        let publish_all = || in_parallel(0..CLIENTS, |_| side.publish(count / CLIENTS, BATCH)).map(drop);
+        let publish = Step::measure(count, bridge, publish_all)?;
+        let consume = Step::measure(count, bridge, || side.consume(count))?;
+        let mut singles = Vec::new();
+        for _ in 0..SINGLE_PUBLISHES {
             let begun = Instant::now();
-            let cpu = process_cpu(bridge.process_id())?;
-            work()?;
-            Ok(Step { time: begun.elapsed(), bridge_cpu: process_cpu(bridge.process_id())?.saturating_sub(cpu) })
-        };
-        let publish = timed(&|| side_by_side(|| side.publish(count / CLIENTS, BATCH)))?;
-        let consume = timed(&|| side.consume(count))?;
-        let singles = (0..SINGLE_PUBLISHES).map(|_| Ok(timed(&|| side.publish(1, 1))?.time));
-        let single = p50(&singles.collect::<io::Result<Vec<_>>>()?);
+            side.publish(1, 1)?;
+            singles.push(begun.elapsed());
+        }
         side.consume(SINGLE_PUBLISHES)?;
-        Ok(Round { publish, consume, single })
+        Ok(Round { publish, consume, single: p50(&singles) })
     }
 }
 
-fn cpu_ms_with_keys(bridge: &Bridge, count: usize) -> io::Result<f64> {
-    bridge.allow_runs()?;
-    bridge.publish_with_keys(count)?;
-    let ((), cpu_ms) = with_cpu_ms(bridge.process_id(), || bridge.consume(count))?;
-    Ok(cpu_ms)
-}
-
-fn memory_ratio(bridge: &Bridge, report: &mut Report) -> io::Result<f64> {
-    let mut waiting = 0;
-    let mut memory_kib = Vec::new();
-    for backlog in BACKLOGS {
-        // A consumer is at work, so the queue-bridge holds all that it may.
-        side_by_side(|| bridge.publish((backlog - waiting + BATCH) / CLIENTS, BATCH / CLIENTS))?;
-        bridge.consume(BATCH)?;
-        waiting = backlog;
-        thread::sleep(SETTLING_TIME);
-        let depth = bridge.depth()?;
-        let kib = process_memory_kib(bridge.process_id())?;
-        report.line(&format!("{depth:>9} waiting: {:.1} MiB", kib as f64 / 1024.0));
-        memory_kib.push(kib as f64);
+impl Step {
+    fn measure(count: usize, bridge: &Bridge, work: impl FnOnce() -> io::Result<()>) -> io::Result<Step> {
+        let (took, cpu) = with_cpu(bridge.process_id(), || {
+            let begun = Instant::now();
+            work()?;
+            Ok(begun.elapsed())
+        })?;
+        Ok(Step { per_second: count as f64 / took.as_secs_f64(), bridge_cpu_us: micros_each(cpu, count as u64) })
     }
-    Ok(memory_kib[1] / memory_kib[0])
-}
-
-/// Runs `work` on [`CLIENTS`] threads.
-fn side_by_side(work: impl Fn() -> io::Result<()> + Sync) -> io::Result<()> {
-    thread::scope(|scope| {
-        let clients = Vec::from_iter((0..CLIENTS).map(|_| scope.spawn(&work)));
-        clients.into_iter().try_for_each(|client| client.join().map_err(|_| io::Error::other("a client panicked"))?)
-    })
 }
 
 /// A JSON object of [`PAYLOAD_BYTES`].

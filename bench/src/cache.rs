@@ -1,146 +1,128 @@
-//! `bench cache`: what the cache-proxy costs before a real `redis-server`, beside `nutcracker`, and what the embedded cache costs
-//! instead of it.
+//! `bench cache`: the embedded cache beside `redis-server` and Valkey, and the cache-proxy beside `nutcracker`.
 //!
-//! GET and SET of 64 bytes by `redis-benchmark`, over 50 connections, with metrics on. All sides take turns in each round; a
-//! figure is the median over the rounds. Processor time counts more than requests a second, since the load generator, the server
-//! and the proxy share the processors.
+//! CPU time counts more than requests a second, since the load generator, the server and the proxy share the processors.
 //!
-//! Start at [`run`].
+//! Start at [`Part`].
 
+mod latency;
 mod locks;
 mod memory;
-mod open_loop;
 mod queue;
 mod sides;
 
-use crate::process::process_cpu;
-use crate::report::{Report, scratch_dir};
-use crate::stats::{median, millis};
+use crate::harness::process::with_cpu;
+use crate::harness::stats::{micros_each, millis};
+use crate::harness::{OURS, Run};
+use clap::{Parser, ValueEnum};
 use sides::{Side, Sides};
-use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::process::Command;
 
-const ROUNDS: usize = 7;
-const PIPELINES: [u32; 2] = [1, 16];
+const ROUNDS: u32 = 7;
+/// The length of a pipeline, and the requests of each command in a round.
+const PIPELINES: [(u32, u32); 2] = [(1, 100_000), (16, 400_000)];
+/// 64 bytes.
+const VALUE: &str = "xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx";
+const GET_AND_SET: &[&[&str]] = &[&["GET", "key:__rand_int__"], &["SET", "key:__rand_int__", VALUE]];
+const NEAR_GET: &[&str] = &["GET", "near:__rand_int__"];
+/// The title of the table of the embedded cache.
+const EMBEDDED: &str = "embedded cache";
+const REDIS: &str = "Redis";
+
+/// The settings of a run.
+#[derive(Debug, Parser)]
+pub(crate) struct CacheSettings {
+    /// What to measure.
+    #[arg(default_values = ["embedded", "durable", "memory", "proxy"])]
+    parts: Vec<Part>,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+enum Part {
+    /// GET, SET and locks on the embedded cache, beside Redis.
+    Embedded,
+    /// A durable list, beside Redis with `appendfsync always`.
+    Durable,
+    /// Peak memory, beside Valkey.
+    Memory,
+    /// The cache-proxy before Redis, beside nutcracker and a direct connection.
+    Proxy,
+}
 
 /// One run of the load generator.
-#[derive(Debug, Clone, Copy)]
 struct Measurement {
     requests_per_second: f64,
-    /// Processor time of the side itself, in microseconds a request.
+    /// CPU time of the side itself for a request.
     cpu_us: f64,
 }
 
-/// Measures all sides, and prints the figures.
-pub fn run() -> io::Result<()> {
-    for program in ["redis-server", "redis-benchmark", "nutcracker"] {
-        if Command::new(program).arg("--version").output().is_err() {
-            return Err(io::Error::other(format!("{program} is not installed; `apt-get install redis nutcracker`")));
+pub(crate) fn measure(settings: &CacheSettings, run: &mut Run) -> io::Result<()> {
+    for part in &settings.parts {
+        match part {
+            Part::Embedded => measure_embedded(run)?,
+            Part::Durable => queue::measure(run)?,
+            Part::Memory => memory::measure(run)?,
+            Part::Proxy => measure_proxy(run)?,
         }
     }
-    let dir = scratch_dir()?;
-    let mut report = Report::begin("cache", dir.path());
-    let memory_ratio = memory::peak_ratio(dir.path(), &mut report)?;
-    let durable_cpu_ratio = queue::cpu_ratio(dir.path(), &mut report)?;
-    let sides = Sides::start(dir.path(), &Side::ALL)?;
-    let mut all: BTreeMap<(Side, u32), Vec<Measurement>> = BTreeMap::new();
-    let mut delays: BTreeMap<Side, Vec<f64>> = BTreeMap::new();
-    let mut locks: BTreeMap<(Side, u32), Vec<f64>> = BTreeMap::new();
-    for round in 1..=ROUNDS {
-        for pipeline in PIPELINES {
-            for side in Side::ALL {
-                let measured = load(&sides, side, pipeline)?;
-                report.line(&format!(
-                    "round {round}, pipeline {pipeline:2}, {:<16} {:>9.0} requests/s, {:.2} us of its CPU each",
-                    side.name(),
-                    measured.requests_per_second,
-                    measured.cpu_us
-                ));
-                all.entry((side, pipeline)).or_default().push(measured);
-            }
-            for side in [Side::Direct, Side::Embedded] {
-                let name = side.name();
-                let cpu_us = locks::cpu_us(&sides, side, pipeline)?;
-                report.line(&format!(
-                    "round {round}, pipeline {pipeline:2}, {name:<16} {cpu_us:.2} us of its CPU for a lock"
-                ));
-                locks.entry((side, pipeline)).or_default().push(cpu_us);
+    Ok(())
+}
+
+fn measure_embedded(run: &mut Run) -> io::Result<()> {
+    let sides = Sides::start(run.dir(), &[Side::Direct, Side::Embedded])?;
+    for _ in 0..run.rounds(ROUNDS) {
+        for (pipeline, requests) in PIPELINES {
+            for (name, side) in [(OURS, Side::Embedded), (REDIS, Side::Direct)] {
+                let cpu_us = load(&sides, side, pipeline, run.size(requests), GET_AND_SET)?.cpu_us;
+                run.table(EMBEDDED).add(&format!("GET and SET, pipelines of {pipeline}, CPU µs"), name, cpu_us);
+                let cpu_us = locks::cpu_us(&sides, side, pipeline, run.size(requests / 2))?;
+                run.table(EMBEDDED).add(&format!("lock and release, pipelines of {pipeline}, CPU µs"), name, cpu_us);
             }
         }
-        // Half of what the slower of both can take.
-        let slower = [Side::Direct, Side::Proxy].map(|side| last(&all, (side, 1)).requests_per_second);
-        let rate = slower[0].min(slower[1]) / 2.0;
-        for side in [Side::Direct, Side::Proxy] {
-            let delay = millis(open_loop::p99_at(sides.address(side), rate)?);
-            report.line(&format!("round {round}, {rate:.0} requests/s, {:<16} p99 {delay:.3} ms", side.name()));
-            delays.entry(side).or_default().push(delay);
+    }
+    Ok(())
+}
+
+fn measure_proxy(run: &mut Run) -> io::Result<()> {
+    let sides = Sides::start(run.dir(), &[Side::Direct, Side::Proxy, Side::Nutcracker, Side::Near])?;
+    for _ in 0..run.rounds(ROUNDS) {
+        let mut slowest = f64::INFINITY;
+        for (pipeline, requests) in PIPELINES {
+            let requests = run.size(requests);
+            for (name, side) in [(OURS, Side::Proxy), ("nutcracker", Side::Nutcracker), ("direct", Side::Direct)] {
+                let Measurement { requests_per_second, cpu_us } = load(&sides, side, pipeline, requests, GET_AND_SET)?;
+                run.table("proxy").add(&format!("pipelines of {pipeline}, requests/s"), name, requests_per_second);
+                run.table("proxy").add(&format!("pipelines of {pipeline}, CPU µs"), name, cpu_us);
+                if side != Side::Nutcracker {
+                    slowest = slowest.min(requests_per_second);
+                }
+            }
+            // The near cache has its values before they are counted.
+            benchmark(sides.address(Side::Near), 16, run.size(100_000), NEAR_GET)?;
+            let cpu_us = load(&sides, Side::Near, pipeline, requests, &[NEAR_GET])?.cpu_us;
+            run.table("proxy").add(&format!("near cache hit, pipelines of {pipeline}, CPU µs"), OURS, cpu_us);
+        }
+        for (name, side) in [(OURS, Side::Proxy), ("direct", Side::Direct)] {
+            let delay = latency::p99_at(sides.address(side), slowest / 2.0)?;
+            run.table("proxy").add("p99 of GET at half the throughput, ms", name, millis(delay));
         }
     }
-    let of = |side, pipeline, value: fn(&Measurement) -> f64| {
-        let measured = all.get(&(side, pipeline)).map(Vec::as_slice).unwrap_or_default();
-        median(&measured.iter().map(value).collect::<Vec<_>>())
-    };
-    let rate = |side, pipeline| of(side, pipeline, |measured| measured.requests_per_second);
-    let cpu = |side, pipeline| of(side, pipeline, |measured| measured.cpu_us);
-    let delay = |side| delays.get(&side).map_or(f64::NAN, |delays| median(delays));
-    let lock = |side, pipeline| locks.get(&(side, pipeline)).map_or(f64::NAN, |times| median(times));
-    let two = |value: f64| format!("{value:.2}");
-    report.end(
-        &[
-            ("p1_ratio_direct", two(rate(Side::Proxy, 1) / rate(Side::Direct, 1))),
-            ("p16_ratio_direct", two(rate(Side::Proxy, 16) / rate(Side::Direct, 16))),
-            ("p1_cpu_us", two(cpu(Side::Proxy, 1))),
-            ("p16_cpu_us", two(cpu(Side::Proxy, 16))),
-            ("p99_added_ms", format!("{:.3}", delay(Side::Proxy) - delay(Side::Direct))),
-            ("engine_p1_cpu_ratio", two(cpu(Side::Embedded, 1) / cpu(Side::Direct, 1))),
-            ("engine_p16_cpu_ratio", two(cpu(Side::Embedded, 16) / cpu(Side::Direct, 16))),
-            ("durable_list_cpu_ratio", two(durable_cpu_ratio)),
-            ("lock_p1_cpu_ratio", two(lock(Side::Embedded, 1) / lock(Side::Direct, 1))),
-            ("lock_p16_cpu_ratio", two(lock(Side::Embedded, 16) / lock(Side::Direct, 16))),
-            ("peak_memory_ratio_valkey", two(memory_ratio)),
-            ("near_cpu_ratio", two(cpu(Side::Near, 1) / cpu(Side::Proxy, 1))),
-            ("nutcracker_p1_ratio_direct", two(rate(Side::Nutcracker, 1) / rate(Side::Direct, 1))),
-            ("nutcracker_p16_ratio_direct", two(rate(Side::Nutcracker, 16) / rate(Side::Direct, 16))),
-            ("nutcracker_p1_cpu_us", two(cpu(Side::Nutcracker, 1))),
-            ("nutcracker_p16_cpu_us", two(cpu(Side::Nutcracker, 16))),
-        ],
-        0,
-    )
+    Ok(())
 }
 
-fn last(all: &BTreeMap<(Side, u32), Vec<Measurement>>, key: (Side, u32)) -> Measurement {
-    let nothing = Measurement { requests_per_second: f64::NAN, cpu_us: f64::NAN };
-    all.get(&key).and_then(|measured| measured.last()).copied().unwrap_or(nothing)
+/// Sends `requests` of each command.
+fn load(sides: &Sides, side: Side, pipeline: u32, requests: u32, commands: &[&[&str]]) -> io::Result<Measurement> {
+    let (seconds, cpu) = with_cpu(sides.process(side), || {
+        let mut seconds = 0.0;
+        for command in commands {
+            seconds += f64::from(requests) / benchmark(sides.address(side), pipeline, requests, command)?;
+        }
+        Ok(seconds)
+    })?;
+    let sent = u64::from(requests) * commands.len() as u64;
+    Ok(Measurement { requests_per_second: sent as f64 / seconds, cpu_us: micros_each(cpu, sent) })
 }
-
-/// Half GET and half SET; before the near cache only GET, since that is what it answers.
-fn load(sides: &Sides, side: Side, pipeline: u32) -> io::Result<Measurement> {
-    let requests = if pipeline == 1 { 100_000 } else { 400_000 };
-    let commands: &[&[&str]] = match side {
-        Side::Near => &[&["GET", "near:__rand_int__"]],
-        _ => &[&["GET", "key:__rand_int__"], &["SET", "key:__rand_int__", VALUE]],
-    };
-    if side == Side::Near {
-        // Its values are there before they are counted.
-        benchmark(sides.address(side), 16, 100_000, &["GET", "near:__rand_int__"])?;
-    }
-    let mut seconds = 0.0;
-    let mut sent = 0;
-    let before = process_cpu(sides.process(side))?;
-    for command in commands {
-        let rate = benchmark(sides.address(side), pipeline, requests, command)?;
-        seconds += f64::from(requests) / rate;
-        sent += requests;
-    }
-    let cpu = process_cpu(sides.process(side))?.saturating_sub(before);
-    let sent = f64::from(sent);
-    Ok(Measurement { requests_per_second: sent / seconds, cpu_us: cpu.as_secs_f64() * 1e6 / sent })
-}
-
-/// 64 bytes.
-const VALUE: &str = "xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx";
 
 /// Sends requests over 50 connections; returns how many were answered in a second.
 fn benchmark(address: SocketAddr, pipeline: u32, requests: u32, command: &[&str]) -> io::Result<f64> {

@@ -1,28 +1,30 @@
 //! `bench clickhouse`: collectors on real ClickHouse servers, which `cargo xtask test clickhouse` installs.
 //!
-//! Always true: a wrong count ends the run as failed. A figure that misses its goal does not.
+//! Always true: a wrong count ends the run as failed.
 //!
-//! Start at [`run`]. `writing.rs` and `reading.rs` have the figures.
+//! Start at [`Part`].
 
 mod queries;
 mod reading;
 mod writing;
 
-use crate::bucket::start;
-use crate::process::process_cpu;
-use crate::report::{Report, scratch_dir};
+use crate::harness::Run;
+use crate::harness::process::process_cpu;
+use crate::harness::server::{outrigger_binary, start_collector};
+use crate::harness::time::{now, yesterday};
+use crate::harness::waiting::{Polling, TIMEOUT};
 use clap::{Parser, ValueEnum};
 use std::io;
-use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 use tempfile::TempDir;
 use testkit::clickhouse::{CLUSTER, ClickHouse};
-use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
+use testkit::{DEADLINE, http_client};
 
 /// What can be measured alone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Statistic {
+enum Part {
     /// Processor time and memory of each of six collectors, over those of one.
     Scale,
     /// Processor time and bytes of ClickHouse, over those of plain inserts.
@@ -39,22 +41,13 @@ pub enum Statistic {
 
 /// The settings of a run.
 #[derive(Debug, Clone, Parser)]
-pub struct ClickHouseSettings {
+pub(crate) struct ClickHouseSettings {
     /// What is measured, in this order.
-    #[arg(value_enum, default_values_t = Statistic::value_variants().to_vec())]
-    pub stats: Vec<Statistic>,
+    #[arg(value_enum, default_values_t = Part::value_variants().to_vec())]
+    parts: Vec<Part>,
     /// Spans in the hour of `page`, approximately.
     #[arg(long, default_value_t = 5_000_000)]
-    pub spans: u64,
-    /// An earlier build of `outrigger` that reads the same data, for the first page and for `queries`.
-    #[arg(long, value_parser = |path: &str| std::path::absolute(path))]
-    pub baseline: Option<PathBuf>,
-}
-
-/// What a run has found so far.
-struct Run {
-    report: Report,
-    stats: Vec<(&'static str, String)>,
+    pub(crate) spans: u64,
 }
 
 /// Empty servers with their tables, and the directories of their collectors.
@@ -63,35 +56,25 @@ struct Servers {
     dir: TempDir,
 }
 
-/// Measures the figures that are wanted, and prints each with its goal.
-pub fn run(settings: &ClickHouseSettings) -> io::Result<()> {
-    let mut run = Run { report: Report::begin("clickhouse", scratch_dir()?.path()), stats: Vec::new() };
-    for statistic in &settings.stats {
-        match statistic {
-            Statistic::Scale => writing::scale(&mut run),
-            Statistic::Insert => writing::insert(&mut run),
-            Statistic::Seen => reading::seen(&mut run),
-            Statistic::Page => reading::page(&mut run, settings),
-            Statistic::Queries => queries::run(&mut run, settings),
-            Statistic::Idle => reading::idle(&mut run),
-        }?;
+pub(crate) fn measure(settings: &ClickHouseSettings, run: &mut Run) -> io::Result<()> {
+    for part in &settings.parts {
+        match part {
+            Part::Scale => writing::scale(run)?,
+            Part::Insert => writing::insert(run)?,
+            Part::Seen => reading::seen(run)?,
+            Part::Page => reading::page(run, settings.spans)?,
+            Part::Queries => queries::measure(run)?,
+            Part::Idle => reading::idle(run)?,
+        }
     }
-    run.report.end(&run.stats, 0)
-}
-
-impl Run {
-    /// Prints a figure beside its goal, and keeps it for the end.
-    fn put(&mut self, name: &'static str, value: f64, goal: f64) {
-        self.report.line(&format!("{name}: {value:.2}, goal {goal}: {}", if value <= goal { "met" } else { "MISSED" }));
-        self.stats.push((name, format!("{value:.2}")));
-    }
+    Ok(())
 }
 
 impl Servers {
-    fn start(shards: usize) -> io::Result<Servers> {
-        let dir = scratch_dir()?;
+    fn start(shards: usize, run: &Run) -> io::Result<Servers> {
+        let dir = tempfile::tempdir_in(run.dir())?;
         let clickhouse = ClickHouse::start(dir.path(), shards)?;
-        let mut command = Command::new(binary_path());
+        let mut command = Command::new(outrigger_binary()?);
         command.args(["data", "clickhouse-schema"]);
         if shards > 1 {
             command.args(["--cluster", CLUSTER]);
@@ -106,17 +89,16 @@ impl Servers {
     }
 
     fn collector(&self, number: usize) -> io::Result<OutriggerProcess> {
-        self.collector_from(None, number, "")
+        self.collector_with(number, "")
     }
 
-    /// Starts a collector of this build, or of another binary. `keys` are further ones of `collector.clickhouse`.
-    fn collector_from(&self, binary: Option<&Path>, number: usize, keys: &str) -> io::Result<OutriggerProcess> {
+    /// Starts a collector. `keys` are further ones of `collector.clickhouse`.
+    fn collector_with(&self, number: usize, keys: &str) -> io::Result<OutriggerProcess> {
         let dir = self.dir.path().join(format!("collector-{number}"));
         let nodes = &self.clickhouse.nodes;
-        std::fs::create_dir_all(&dir)?;
         let url = nodes[number % nodes.len()].url();
         let collector_yaml = format!("  clickhouse: {{ url: \"{url}\", {keys} }}\n  query: {{ timeout: 5m }}\n");
-        start(&ProcessPlan { collector_yaml, binary: binary.map(Path::to_owned), ..ProcessPlan::in_dir(&dir) })
+        start_collector(&ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(&dir) })
     }
 
     /// The processor time of each server so far.
@@ -148,6 +130,23 @@ impl Servers {
             calm = if merges.collect::<io::Result<Vec<_>>>()?.iter().all(|count| count == "0") { calm + 1 } else { 0 };
             Ok(calm > 4)
         };
-        crate::bucket::wait_until("the merges are over", Duration::from_millis(500), is_calm).map(drop)
+        Polling::every(Duration::from_millis(500)).until("the merges to end", is_calm)
     }
+}
+
+/// The number of log records since yesterday, and whether the response is complete.
+fn count(process: &OutriggerProcess) -> io::Result<(u64, bool)> {
+    let [start, end] = [yesterday(), now().saturating_add(TIMEOUT)].map(|time| time.to_string());
+    let target = format!("/api/v1/logs/histogram?start={start}&end={end}&interval=1h");
+    let page = http_client::get(process.web, &target, DEADLINE)?.json()?;
+    let matched = page["matched"].as_u64().ok_or_else(|| io::Error::other(format!("no count in {page}")))?;
+    Ok((matched, page["cut_short"].is_null()))
+}
+
+/// Waits for a complete response with this many records. More records fail at once.
+fn wait_count(process: &OutriggerProcess, records: u64) -> io::Result<()> {
+    Polling::every(Duration::from_millis(20)).until(&format!("{records} records"), || match count(process)? {
+        (found, _) if found > records => Err(io::Error::other(format!("{found} records are found of {records} sent"))),
+        result => Ok(result == (records, true)),
+    })
 }

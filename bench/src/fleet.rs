@@ -1,396 +1,277 @@
-//! The logs of a fleet, made from a seed: 40 services of 5 instances, thousands of shapes of message.
+//! `bench fleet`: the processor time of what the first page asks, with an hour of a large fleet in the store.
 //!
-//! Any request can be made again from its number alone, so senders make requests on their own, and a check of a response
-//! makes the records it wants to see. Each comes with its searchable text ([`FleetRecord::searched`]), so that what an
-//! answer should be is found by looking at all of them.
+//! One run, with a collector in default configuration:
+//! 1. The spans of 60 services and a gateway ([`traces`]) and their log records ([`logs`]) are sent, for the last hour
+//!    and some minutes before it. One service fails during the last 20 minutes.
+//! 2. The collector is left alone until its seals and merges are done.
+//! 3. Findings, graph, services, patterns, exceptions and statements of the last hour are queried several times. The counts of
+//!    requests, calls, patterns and exceptions are compared with those of the generator. The last minutes of the hour are held
+//!    back at first, and arrive between the requests for findings.
+//! 4. The collector's processor time is measured while nothing is sent or queried.
 //!
-//! Start at [`Fleet::new`], then [`Fleet::request`].
+//! With `--before BINARY` an earlier build stores the same records, and the two take turns in each round, so that a machine whose
+//! speed drifts slows both alike.
+//!
+//! Start at [`measure`].
 
-mod messages;
-pub(crate) mod protobuf;
-pub(crate) mod random;
+mod logs;
+mod portion;
+mod settings;
+mod traces;
+mod written;
 
+pub(crate) use settings::FleetPageSettings;
+
+use crate::harness::client::{QueryClient, same};
+use crate::harness::load::{Batches, feed};
+use crate::harness::process::{FilesOf, process_cpu, process_peak_memory_mib, read_metric, with_cpu};
+use crate::harness::server::start_collector;
+use crate::harness::stats::{millis, seconds_per_million};
+use crate::harness::time::now;
+use crate::harness::waiting::{wait_idle, wake_machine};
+use crate::harness::{BEFORE, OURS, Run};
 use basics::Timestamp;
-use messages::{Style, Template, templates};
-use protobuf::{attribute, double, int, put_bytes, put_fixed64, put_message, put_number, put_text, text};
-use random::Random;
+use logs::FleetLogs;
+use model::TimeRange;
+use portion::Portion;
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::io;
+use std::path::PathBuf;
 use std::time::Duration;
-use xxhash_rust::xxh3::Xxh3;
+use testkit::http_client::percent_encoded;
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
+use traces::{FAILING, FleetTraces, service_name};
 
-/// Services of the fleet.
-pub const SERVICES: usize = 40;
-/// Instances of each.
-pub const INSTANCES: usize = 5;
-/// Routes that requests to a service take. Two of them may read the same.
-pub const ROUTES: usize = 24;
-/// Users that records are about, some far more often than others.
-pub const USERS: usize = 1_000_000;
-/// Resources whose records an agent sends in one request.
-const RESOURCES_PER_REQUEST: u64 = 5;
-/// A request holds what its instances logged in this time; requests overlap by it.
-const GATHERED: Duration = Duration::from_secs(30);
+const HOUR: Duration = Duration::from_secs(3_600);
+/// Records begin this long before the hour, so that its start cuts through a part, as it does in use.
+const LEAD: Duration = Duration::from_secs(300);
+/// The incident lasts this long, until the end of the hour.
+const INCIDENT: Duration = Duration::from_secs(1_200);
+/// A figure is the median of this many rounds.
+const ROUNDS: u32 = 9;
+/// How long a collector is left idle. On this store, its background checks for findings are about a minute apart.
+const IDLE: Duration = Duration::from_secs(360);
+/// Each request for findings asks for an hour that ends this much later, as an open page does. So it has new records to read, and cannot
+/// share the previous result.
+const FINDINGS_STEP: Duration = Duration::from_secs(15);
+/// The index of findings in [`QUERIES`].
+const FINDINGS: usize = 0;
 
-/// The value of `user.id` for a user.
-pub fn user_name(user: usize) -> String {
-    format!("user-{user:06}")
-}
-
-/// A fleet and the span of time it logs in.
-pub struct Fleet {
-    seed: u64,
-    start: Timestamp,
-    span: Duration,
-    requests: u64,
-    records_per_request: u64,
-    resources_per_request: u64,
-    services: Vec<Service>,
-    /// Keys that only some records have; empty for a fleet with few keys.
-    rare_keys: Vec<String>,
-}
-
-/// What to make.
-#[derive(Debug, Clone, Copy)]
-pub struct FleetSettings {
-    /// Two fleets with the same settings make the same bytes.
-    pub seed: u64,
-    /// Records in all.
-    pub records: u64,
-    /// Records in each request.
-    pub records_per_request: u64,
-    /// The first moment.
-    pub start: Timestamp,
-    /// How long the fleet logs.
-    pub span: Duration,
-    /// Distinct attribute keys besides the usual ones.
-    pub rare_keys: u32,
-}
-
-struct Service {
-    name: String,
-    version: String,
-    namespace: &'static str,
-    style: Style,
-    templates: Vec<Template>,
-    /// `weights[i]` of 65,536 records have a template up to `i`.
-    weights: Vec<u32>,
-    routes: Vec<String>,
-}
-
-/// One request.
-pub struct FleetRequest {
-    /// The protobuf of an `ExportLogsServiceRequest`.
-    pub body: Vec<u8>,
-    /// What is in it, record by record.
-    pub records: Vec<FleetRecord>,
-}
-
-/// What a check wants to know about a record.
-pub struct FleetRecord {
-    /// Its time.
-    pub time: Timestamp,
-    /// What a term without a field looks at: the body, then each string attribute, on lines of their own.
-    pub searched: String,
-    /// Its trace id; `None` for half of the records.
-    pub trace_id: Option<[u8; 16]>,
-    /// Number of the user in its attribute `user.id`, below [`USERS`].
-    pub user: usize,
-    /// Number of the service that wrote it, below [`SERVICES`].
-    pub service: usize,
-    /// Number of the service's instance, below [`INSTANCES`].
-    pub instance: usize,
-    /// Number of the service's route in its attribute `http.route`, below [`ROUTES`].
-    pub route: usize,
-    /// Its severity, as OTLP numbers them.
-    pub severity: u64,
-}
-
-const NAMESPACES: [&str; 5] = ["shop", "payments", "platform", "search", "data"];
-const ROLES: [&str; 20] = [
-    "gateway",
-    "cart",
-    "checkout",
-    "catalog",
-    "inventory",
-    "pricing",
-    "payments",
-    "ledger",
-    "fraud",
-    "shipping",
-    "notify",
-    "identity",
-    "session",
-    "search",
-    "indexer",
-    "recommend",
-    "media",
-    "export",
-    "scheduler",
-    "audit",
+/// The web UI's queries, each with its parameters besides the range.
+const QUERIES: [(&str, &str); 6] = [
+    ("findings", "/api/v1/findings?tz=UTC"),
+    ("service graph", "/api/v1/services/graph?tz=UTC"),
+    ("services", "/api/v1/services?tz=UTC"),
+    ("patterns", "/api/v1/logs/patterns?tz=UTC&limit=100&interval=1m"),
+    ("exceptions", "/api/v1/exceptions?tz=UTC"),
+    ("statements", "/api/v1/statements?tz=UTC"),
 ];
-const KINDS: [&str; 2] = ["api", "worker"];
-const METHODS: [&str; 5] = ["GET", "GET", "GET", "POST", "PUT"];
-const STATUSES: [u64; 10] = [200, 200, 200, 200, 201, 204, 304, 400, 404, 503];
+const TABLE: &str = "an hour of the fleet";
 
-impl Fleet {
-    /// Plans a fleet.
-    pub fn new(settings: FleetSettings) -> Fleet {
-        let mut random = Random::new(settings.seed);
-        let services = (0..SERVICES).map(|number| Service::new(number, &mut random)).collect();
-        Fleet {
-            seed: settings.seed,
-            start: settings.start,
-            span: settings.span,
-            requests: settings.records.div_ceil(settings.records_per_request),
-            records_per_request: settings.records_per_request,
-            resources_per_request: RESOURCES_PER_REQUEST,
-            services,
-            rare_keys: (0..settings.rare_keys).map(|number| format!("label.team{}.{number}", number % 17)).collect(),
-        }
+/// A running build with the fleet's records.
+struct Build {
+    name: &'static str,
+    process: OutriggerProcess,
+    data_dir: PathBuf,
+    logs: FleetLogs,
+    /// The last response to each of [`QUERIES`].
+    responses: [Value; QUERIES.len()],
+}
+
+/// Measures this build, and the earlier one if there is one.
+pub(crate) fn measure(settings: &FleetPageSettings, run: &mut Run) -> io::Result<()> {
+    let settings = settings.sized_for(run);
+    let end = now();
+    let hour = TimeRange { start: end.saturating_sub(HOUR), end };
+    let traces = FleetTraces::new(&settings, hour);
+    run.note(&format!("{} spans and about {} log records in the hour", traces.known.spans_in_hour, settings.logs));
+    let rounds = run.rounds(ROUNDS);
+    let mut builds = vec![Build::start(OURS, None, FleetLogs::new(settings.logs, hour), run)?];
+    if settings.before.is_some() {
+        builds.push(Build::start(BEFORE, settings.before.clone(), FleetLogs::new(settings.logs, hour), run)?);
     }
-
-    /// Spreads the records of each request over this many resources, so that every instance logs all the time.
-    #[must_use]
-    pub fn spread_over(self, resources_per_request: u64) -> Fleet {
-        Fleet { resources_per_request, ..self }
+    let stored = TimeRange { start: hour.start.saturating_sub(LEAD), end: range_of_round(FINDINGS, hour, rounds).end };
+    for build in &builds {
+        build.store(&Portion::new(&traces, stored), run)?;
+        build.store(&Portion::new(&build.logs, stored), run)?;
     }
-
-    /// How many requests there are.
-    pub fn requests(&self) -> u64 {
-        self.requests
+    wake_machine();
+    for query in 0..QUERIES.len() {
+        measure_query(query, &mut builds, &traces, run)?;
     }
-
-    /// The first moment.
-    pub fn start(&self) -> Timestamp {
-        self.start
+    for build in &builds {
+        build.check(&traces, run);
+        run.table(TABLE).add("peak memory, MiB", build.name, process_peak_memory_mib(build.process.id())?);
     }
-
-    /// All records of the fleet.
-    pub fn records(&self) -> u64 {
-        self.requests * self.records_per_request
+    let idle = run.duration(IDLE);
+    for build in builds {
+        let ((), cpu) = with_cpu(build.process.id(), || {
+            std::thread::sleep(idle);
+            Ok(())
+        })?;
+        run.table(TABLE).add("idle, % of a core", build.name, 100.0 * cpu.div_duration_f64(idle));
     }
+    Ok(())
+}
 
-    /// A number that changes when the bytes of a fleet of this seed change: that of its first 100 requests on a fixed day.
-    pub fn hash(seed: u64) -> u64 {
-        let fleet = Fleet::new(FleetSettings {
-            seed,
-            records: 100_000,
-            records_per_request: 1_000,
-            start: Timestamp::from_seconds(1_767_225_600),
-            span: Duration::from_secs(86_399),
-            rare_keys: 300,
-        });
-        let mut hasher = Xxh3::new();
-        for number in 0..fleet.requests() {
-            hasher.update(&fleet.request(number).body);
-        }
-        hasher.digest()
-    }
+/// Sends the hour to a collector. Returns the query parameters of its range, and a check of the response about the graph.
+pub(crate) fn send_hour(
+    settings: &FleetPageSettings,
+    process: &OutriggerProcess,
+) -> io::Result<(TimeRange, impl Fn(&Value) -> io::Result<()> + use<>)> {
+    // The watcher looks at the last 75 minutes, and its work would count for whichever page is open.
+    let end = now().saturating_sub(2 * HOUR);
+    let hour = TimeRange { start: end.saturating_sub(HOUR), end };
+    let traces = FleetTraces::new(settings, hour);
+    feed(process, &traces)?;
+    feed(process, &FleetLogs::new(settings.logs, hour))?;
+    Ok((hour, move |graph: &Value| check_graph(graph, &traces)))
+}
 
-    /// Verbs and adjectives, which stand in many messages: a verb in about one of 40.
-    pub fn words() -> impl Iterator<Item = &'static str> {
-        messages::words()
-    }
+/// What the pages of the web UI show of that hour.
+pub(crate) fn page_subjects(trace_id: String) -> crate::harness::pages::PageSubjects {
+    let [busy, quiet, failing] = [0, FAILING + 1, FAILING].map(service_name);
+    crate::harness::pages::PageSubjects { busy, quiet, failing, request_id: u64::MAX, trace_id }
+}
 
-    /// The fixed text of every template.
-    pub fn templates(&self) -> Vec<String> {
-        self.services.iter().flat_map(|service| &service.templates).map(Template::fixed_text).collect()
-    }
-
-    /// The name of a service.
-    pub fn service_name(&self, service: usize) -> &str {
-        &self.services[service].name
-    }
-
-    /// The host that an instance of a service runs on.
-    pub fn host_name(&self, service: usize, instance: usize) -> String {
-        self.services[service].host_name(instance)
-    }
-
-    /// A route of a service.
-    pub fn route_name(&self, service: usize, route: usize) -> &str {
-        &self.services[service].routes[route]
-    }
-
-    /// Makes the request of this number; requests are sent in the order of their numbers.
-    pub fn request(&self, number: u64) -> FleetRequest {
-        let mut random = Random::new(self.seed ^ number.wrapping_mul(0xd6e8_feb8_6659_fd93));
-        let until = self.start.saturating_add(self.span.mul_f64((number + 1) as f64 / self.requests as f64));
-        let mut records = Vec::with_capacity(usize::try_from(self.records_per_request).unwrap_or(0));
-        let mut body = Vec::with_capacity(512 * records.capacity());
-        let per_resource = self.records_per_request / self.resources_per_request;
-        for resource in 0..self.resources_per_request {
-            let count = if resource == 0 {
-                self.records_per_request - per_resource * (self.resources_per_request - 1)
-            } else {
-                per_resource
-            };
-            let service_number = random.skewed(SERVICES);
-            let instance = random.pick(INSTANCES);
-            let resource_logs = self.resource_logs(service_number, instance, count, until, &mut random, &mut records);
-            put_message(&mut body, 1, &resource_logs);
-        }
-        FleetRequest { body, records }
-    }
-
-    fn resource_logs(
-        &self,
-        service_number: usize,
-        instance: usize,
-        count: u64,
-        until: Timestamp,
-        random: &mut Random,
-        records: &mut Vec<FleetRecord>,
-    ) -> Vec<u8> {
-        let service = &self.services[service_number];
-        let mut scope_logs = Vec::with_capacity(512 * usize::try_from(count).unwrap_or(0));
-        let mut scope = Vec::new();
-        put_text(&mut scope, 1, &format!("com.example.{}", service.name.replace('-', ".")));
-        put_message(&mut scope_logs, 1, &scope);
-        let from = until.saturating_sub(GATHERED).max(self.start);
-        let gathered = until.since(from);
-        let mut trace = (0, [0; 16]);
-        for index in 0..count {
-            let jitter = gathered.mul_f64((index as f64 + random.fraction()) / count as f64);
-            let time = from.saturating_add(jitter);
-            // Records of one trace follow each other; half of the records have one.
-            if trace.0 == 0 {
-                let is_traced = random.next().is_multiple_of(2);
-                trace = (1 + random.pick(6), if is_traced { random.bytes16() } else { [0; 16] });
+/// Runs a first call and the rounds of one of [`QUERIES`] on each build.
+fn measure_query(query: usize, builds: &mut [Build], traces: &FleetTraces, run: &mut Run) -> io::Result<()> {
+    let (name, path) = QUERIES[query];
+    let rounds = run.rounds(ROUNDS);
+    for round in 0..=rounds {
+        let range = range_of_round(query, traces.hour, rounds - round);
+        // No two requests are the same. Nothing is as new as the end of the hour.
+        let end = range.end.saturating_sub(Duration::from_nanos(round.into()));
+        let target = format!("{path}&start={}&end={}", format_time(range.start), format_time(end));
+        let label = if round == 0 { format!("{name}, first call, CPU ms") } else { format!("{name}, CPU ms") };
+        for build in builds.iter_mut() {
+            if query == FINDINGS && round > 0 {
+                let new = TimeRange { start: range.end.saturating_sub(FINDINGS_STEP), ..range };
+                feed(&build.process, &Portion::new(traces, new))?;
+                feed(&build.process, &Portion::new(&build.logs, new))?;
             }
-            trace.0 -= 1;
-            let trace_id = (trace.1 != [0; 16]).then_some(trace.1);
-            let template = service.pick_template(random);
-            let user = random.skewed(USERS);
-            let severity = service.templates[template].severity;
-            // The text and the route are decided while the record is written.
-            let about = FleetRecord {
-                time,
-                searched: String::new(),
-                trace_id,
-                user,
-                service: service_number,
-                instance,
-                route: 0,
-                severity,
-            };
-            let (record, about) = self.record(about, template, random);
-            put_message(&mut scope_logs, 2, &record);
-            records.push(about);
+            let mut client = QueryClient::connect(build.process.web)?;
+            let (response, cpu) = with_cpu(build.process.id(), || client.ask(name, &target))?;
+            build.responses[query] = response;
+            run.table(TABLE).add(&label, build.name, millis(cpu));
         }
-        let mut out = Vec::with_capacity(scope_logs.len() + 512);
-        put_message(&mut out, 1, &service.resource(instance));
-        put_message(&mut out, 2, &scope_logs);
-        out
     }
-
-    fn record(&self, about: FleetRecord, template: usize, random: &mut Random) -> (Vec<u8>, FleetRecord) {
-        let FleetRecord { time, trace_id, user, .. } = about;
-        let service = &self.services[about.service];
-        let template = &service.templates[template];
-        let mut searched = template.fill(service.style, time, random);
-        let mut out = Vec::with_capacity(512);
-        let nanos = u64::try_from(time.0).unwrap_or(0);
-        put_fixed64(&mut out, 1, nanos);
-        put_number(&mut out, 2, template.severity);
-        put_text(&mut out, 3, template.severity_text());
-        put_message(&mut out, 5, &text(&searched));
-        let mut put_string = |out: &mut Vec<u8>, key: &str, value: &str| {
-            put_message(out, 6, &attribute(key, &text(value)));
-            searched.push('\n');
-            searched.push_str(value);
-        };
-        put_string(&mut out, "user.id", &user_name(user));
-        put_string(&mut out, "thread.name", &format!("pool-{}-thread-{}", template.severity % 3, random.pick(16)));
-        put_string(&mut out, "code.function.name", &template.function);
-        let route = random.skewed(ROUTES);
-        put_string(&mut out, "http.route", &service.routes[route]);
-        put_string(&mut out, "http.request.method", METHODS[random.pick(METHODS.len())]);
-        let status = STATUSES[random.pick(STATUSES.len())];
-        put_message(&mut out, 6, &attribute("http.response.status_code", &int(status)));
-        let more = random.next();
-        if more & 1 == 0 {
-            let millis = (random.fraction() * random.fraction() * 2_000_000.0).round() / 1_000.0;
-            put_message(&mut out, 6, &attribute("duration_ms", &double(millis)));
-        }
-        if more & 6 == 0 {
-            let address = format!("10.{}.{}.{}", random.pick(16), random.pick(256), random.pick(256));
-            put_string(&mut out, "client.address", &address);
-        }
-        if more & 24 == 0 {
-            put_message(&mut out, 6, &attribute("retry.count", &int(random.next() % 5)));
-        }
-        if !self.rare_keys.is_empty() && more & 0x1e0 == 0 {
-            let key = &self.rare_keys[random.skewed(self.rare_keys.len())];
-            put_string(&mut out, key, &format!("v{}", random.skewed(50)));
-        }
-        if let Some(trace_id) = trace_id {
-            put_bytes(&mut out, 9, &trace_id);
-            put_bytes(&mut out, 10, &(random.next() | 1).to_be_bytes());
-        }
-        put_fixed64(&mut out, 11, nanos);
-        (out, FleetRecord { searched, route, ..about })
-    }
+    Ok(())
 }
 
-impl Service {
-    fn new(number: usize, random: &mut Random) -> Service {
-        let name = format!("{}-{}", ROLES[number % ROLES.len()], KINDS[number / ROLES.len()]);
-        let style = Style::from_service(number);
-        let templates = templates(&name, style, random);
-        // Some messages are far more frequent than others: the weight of the n-th is 1/(n+1).
-        let total: f64 = (1..=templates.len()).map(|rank| 1.0 / rank as f64).sum();
-        let mut sum = 0.0;
-        let weights = (1..=templates.len())
-            .map(|rank| {
-                sum += 1.0 / rank as f64 / total * 65_536.0;
-                f64_to_u32(sum)
-            })
-            .collect();
-        let routes = (0..ROUTES)
-            .map(|route| format!("/api/v{}/{}/{{id}}/{}", 1 + route % 3, name, messages::noun(random)))
-            .collect();
-        Service {
-            version: format!("{}.{}.{}", 1 + number % 4, random.pick(30), random.pick(10)),
-            namespace: NAMESPACES[number % NAMESPACES.len()],
-            routes,
+/// The range that a query asks for. That of findings moves, and reaches the hour in the last round.
+fn range_of_round(query: usize, hour: TimeRange, rounds_left: u32) -> TimeRange {
+    let earlier = if query == FINDINGS { FINDINGS_STEP * rounds_left } else { Duration::ZERO };
+    TimeRange { start: hour.start.saturating_sub(earlier), end: hour.end.saturating_sub(earlier) }
+}
+
+impl Build {
+    fn start(name: &'static str, binary: Option<PathBuf>, logs: FleetLogs, run: &Run) -> io::Result<Build> {
+        let plan = ProcessPlan { binary, ..ProcessPlan::in_dir(&run.dir().join(name)) };
+        Ok(Build {
             name,
-            style,
-            templates,
-            weights,
+            process: start_collector(&plan)?,
+            data_dir: plan.data_dir,
+            logs,
+            responses: Default::default(),
+        })
+    }
+
+    /// Sends the records of one signal, waits for their seals and merges, and adds their cost.
+    fn store<B: Batches>(&self, records: &B, run: &mut Run) -> io::Result<()> {
+        let signal = B::SIGNAL.name();
+        let store = self.data_dir.join(signal);
+        eprintln!("bench: sending {signal} to {}, process {}", self.name, self.process.id());
+        let before = process_cpu(self.process.id())?;
+        feed(&self.process, records)?;
+        wait_idle(self.process.id(), &store)?;
+        let cpu = seconds_per_million(process_cpu(self.process.id())?.saturating_sub(before), records.records());
+        let table = run.table(TABLE);
+        table.add(&format!("ingestion of {signal}, CPU s per million"), self.name, cpu);
+        // The last records are still in the head.
+        let sealed = read_metric(&self.process, &format!("outrigger_part_records{{signal=\"{signal}\"}}"))?;
+        if sealed > 0 {
+            let bytes = FilesOf::dir(&store)?.bytes() as f64 / sealed as f64;
+            table.add(&format!("disk space of {signal}, bytes each"), self.name, bytes);
         }
+        Ok(())
     }
 
-    fn pick_template(&self, random: &mut Random) -> usize {
-        let drawn = u32::try_from(random.next() & 0xffff).unwrap_or(0);
-        self.weights.partition_point(|weight| *weight <= drawn).min(self.templates.len() - 1)
-    }
-
-    fn host_name(&self, instance: usize) -> String {
-        format!("node-{:02}", (instance * 7 + self.name.len()) % 20)
-    }
-
-    fn resource(&self, instance: usize) -> Vec<u8> {
-        let mut out = Vec::new();
-        let pod = format!("{}-7d9f6c5b8-{instance:05x}", self.name);
-        for (key, value) in [
-            ("service.name", self.name.as_str()),
-            ("service.namespace", self.namespace),
-            ("service.version", &self.version),
-            ("service.instance.id", &pod),
-            ("k8s.pod.name", &pod),
-            ("host.name", &self.host_name(instance)),
-            ("deployment.environment.name", "production"),
-        ] {
-            put_message(&mut out, 1, &attribute(key, &text(value)));
+    /// Compares the responses with the counts of the generator.
+    fn check(&self, traces: &FleetTraces, run: &mut Run) {
+        let [findings, graph, services, patterns, exceptions, _statements] = &self.responses;
+        let checks = [
+            check_findings(findings),
+            check_graph(graph, traces),
+            same("services", &counts_from_rows(&services["services"], &["service"]), &traces.known.requests),
+            self.logs.check_patterns(patterns),
+            check_exceptions(exceptions, traces),
+        ];
+        for error in checks.into_iter().filter_map(Result::err) {
+            run.fail(&format!("{}: {error}", self.name));
         }
-        out
     }
 }
 
-fn f64_to_u32(value: f64) -> u32 {
-    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "weights lie between 0 and 65,536")]
-    let whole = value.round() as u32;
-    whole
+/// The failing service is named by a fault, by a new message and by a release.
+pub(crate) fn check_findings(response: &Value) -> io::Result<()> {
+    let failing = service_name(FAILING);
+    ["faults", "patterns", "releases"].into_iter().try_for_each(|kind| {
+        let services: Vec<&str> = list(&response[kind]).iter().filter_map(|found| found["service"].as_str()).collect();
+        if services.contains(&failing.as_str()) {
+            Ok(())
+        } else {
+            Err(io::Error::other(format!("the {kind} of the findings name {services:?}, but not {failing}")))
+        }
+    })
+}
+
+/// Each failed request of the failing service has one exception.
+fn check_exceptions(response: &Value, traces: &FleetTraces) -> io::Result<()> {
+    let counted: u64 = list(&response["groups"])
+        .iter()
+        .filter(|group| group["service"] == service_name(FAILING))
+        .filter_map(|group| group["count"].as_u64())
+        .sum();
+    let [_, failed] = traces.known.requests[&vec![service_name(FAILING)]];
+    // The requests of one trace that throw in the same place within a second count once.
+    if (failed * 9 / 10..=failed).contains(&counted) {
+        Ok(())
+    } else {
+        Err(io::Error::other(format!("{failed} requests have thrown, but the groups count {counted}")))
+    }
+}
+
+fn check_graph(response: &Value, traces: &FleetTraces) -> io::Result<()> {
+    same("the nodes of the graph", &counts_from_rows(&response["nodes"], &["name"]), &traces.known.requests)?;
+    same("the edges of the graph", &counts_from_rows(&response["edges"], &["from", "to"]), &traces.known.calls)
+}
+
+/// Requests and errors, by the names in these fields.
+type Counts = BTreeMap<Vec<String>, [u64; 2]>;
+
+fn counts_from_rows(rows: &Value, names: &[&str]) -> Counts {
+    list(rows)
+        .iter()
+        .map(|row| {
+            let names = names.iter().map(|name| row[name].as_str().unwrap_or_default().to_owned()).collect();
+            (names, ["requests", "errors"].map(|count| row[count].as_u64().unwrap_or_default()))
+        })
+        .collect()
+}
+
+fn list(value: &Value) -> &[Value] {
+    value.as_array().map_or(&[], Vec::as_slice)
+}
+
+fn format_time(time: Timestamp) -> String {
+    percent_encoded(&time.to_string())
+}
+
+/// How many records to send, so that this many are in the hour.
+fn with_lead(records: u64) -> u64 {
+    records * (HOUR + LEAD).as_secs() / HOUR.as_secs()
 }
 
 #[cfg(test)]

@@ -1,230 +1,188 @@
-//! `bench metrics`: metrics stored and asked, beside Debian's `victoria-metrics` and `prometheus`.
+//! `bench metrics`: ingestion, queries and scraping of metrics, beside VictoriaMetrics and Prometheus.
 //!
-//! All three get the same by remote write 1.0: 10,000 series with ten labels, a sample every 15 s over a day, in the order of time,
-//! 2,000 samples a request. A quarter of the series stands still, 40 % are counters, 30 % gauges with two decimals, and 5 % have values
-//! of full precision. They take turns, and each is alone while it is measured.
-//! - `metrics_cpu_ratio_vm`, `metrics_cpu_ratio_prom`: our processor time a sample, from receipt until everything is merged, over theirs;
-//! - `metrics_bytes_per_sample`: the size on disk after a clean stop, indexes included and the write-ahead log left out;
-//! - `metrics_bytes_ratio_vm`: that over the size of victoria-metrics after a forced merge, which its processor time leaves out;
-//! - `histogram_bytes_ratio_classic`, `histogram_bytes_ratio_coarse`: latencies as native histograms at scale 5 over the same
-//!   latencies as classic series, with the same buckets and with two for each doubling;
-//! - `histogram_p50_error_percent`, and likewise p95 and p99: the largest error of their percentiles against the true values;
-//! - `q_rate_sum_ratio_vm`, `q_rate_sum_ratio_prom`: `sum by (job) (rate(x[5m]))` over 1,000 series and the day at 60 s, our time over
-//!   theirs, medians;
-//! - `metrics_kib_per_series`: what 100,000 series take in memory;
-//! - `metrics_ready_s`: from a kill with those to the first whole response.
+//! All three get the same samples by remote write 1.0: 10,000 series with ten labels, a sample every 15 s, in the order of time. A quarter
+//! of the series is constant, 40 % are counters, 30 % gauges with two decimals, and 5 % have values of full precision. Each side is
+//! alone while it ingests.
 //!
-//! Start at [`run`].
+//! Start at [`Part`].
 
-mod histograms;
-pub mod scrape;
+mod scrape;
 mod series;
 mod sides;
 
-use crate::process::{FilesOf, process_cpu, process_memory_kib};
-use crate::report::{Report, scratch_dir};
-use crate::stats::{median, millis};
-use histograms::HistogramStats;
+use crate::harness::client::{QueryClient, same};
+use crate::harness::load::{REMOTE_WRITE, Sender};
+use crate::harness::process::{FilesOf, process_cpu, process_memory_mib};
+use crate::harness::server::start_collector;
+use crate::harness::stats::{micros_each, millis};
+use crate::harness::time::now;
+use crate::harness::victoria::VICTORIA_METRICS;
+use crate::harness::waiting::{Polling, TIMEOUT, wait_idle};
+use crate::harness::{OURS, Run};
+use clap::{Parser, ValueEnum, value_parser};
 use series::{Day, STEP_MS};
-use sides::{Side, Sides};
+use sides::{NO_SCRAPING, Side};
 use std::io;
 use std::net::SocketAddr;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
-use testkit::http_client::{self, HttpConnection, percent_encoded};
-use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
+use std::ops::Range;
+use std::time::{Duration, Instant};
+use testkit::http_client::{self, percent_encoded};
+use testkit::outrigger_process::ProcessPlan;
 
-/// Series of the day.
+/// Series that all sides store.
 const SERIES: usize = 10_000;
-/// Series whose memory is measured.
+/// Series whose memory is measured, and series that are scraped.
 const MANY_SERIES: usize = 100_000;
-/// Samples of each of those.
-const MANY_STEPS: usize = 8;
+/// Samples of each series whose memory is measured.
+const MANY_STEPS: u32 = 8;
 /// Samples in a request, as Prometheus sends them.
 const BATCH: usize = 2_000;
-const QUERY_RUNS: usize = 9;
-const TIMEOUT: Duration = Duration::from_secs(300);
-/// A program that uses less of a processor over so long has nothing left to do.
-const IDLE: (f64, Duration) = (0.05, Duration::from_secs(3));
+const QUERY_ROUNDS: u32 = 8;
+const STEPS_PER_HOUR: u32 = 240;
+const TABLE: &str = "remote write";
 
-/// Measures, prints each figure once, and keeps everything.
-pub fn run(hours: u64) -> io::Result<()> {
-    let dir = scratch_dir()?;
-    let mut report = Report::begin("metrics", dir.path());
-    let steps = hours * 3_600_000 / STEP_MS.unsigned_abs();
-    let samples = (SERIES as u64 * steps) as f64;
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    let end_ms = i64::try_from(now.as_millis()).unwrap_or(i64::MAX) / STEP_MS * STEP_MS;
-    let start_ms = end_ms - STEP_MS * i64::try_from(steps).unwrap_or(0);
-    report.line(&format!("{SERIES} series, {hours} hours, {samples:.0} samples"));
-
-    let mut sides = Sides::start(dir.path())?;
-    let mut cpu = Vec::new();
-    for side in Side::ALL {
-        sides.only(side)?;
-        let process = sides.process(side);
-        let address = sides.address(side);
-        let before = process_cpu(process)?;
-        let begun = Instant::now();
-        let mut day = Day::new(SERIES);
-        let mut connection = HttpConnection::connect(address, TIMEOUT)?;
-        for step in 0..steps {
-            let time_ms = start_ms + STEP_MS * i64::try_from(step).unwrap_or(0);
-            for body in day.requests(time_ms, BATCH) {
-                send(&mut connection, side, &body)?;
-            }
-        }
-        let sent = begun.elapsed();
-        sides.merge(side)?;
-        wait_idle(process)?;
-        let used = process_cpu(process)?.saturating_sub(before).as_secs_f64() * 1e6 / samples;
-        // Otherwise the size of victoria-metrics depends on which of its parts happen to be in memory or unmerged.
-        if side == Side::VictoriaMetrics {
-            http_client::get(address, "/internal/force_merge", TIMEOUT)?;
-            wait_idle(process)?;
-        }
-        sides.stop()?;
-        let bytes = FilesOf::dir(&sides.data(side))?.bytes() as f64 / samples;
-        report.line(&format!(
-            "{}: {used:.3} us CPU a sample, {:.0} samples/s, {bytes:.2} bytes a sample on disk",
-            side.name(),
-            samples / sent.as_secs_f64()
-        ));
-        cpu.push((used, bytes));
-    }
-
-    sides.all()?;
-    let query = percent_encoded("sum by (job) (rate(bench_requests_total[5m]))");
-    // `nocache`: victoria-metrics would else answer the same query from memory.
-    let case = format!(
-        "/api/v1/query_range?query={query}&start={}&end={}&step=60&nocache=1",
-        start_ms / 1_000,
-        end_ms / 1_000
-    );
-    let mut times: Vec<Vec<f64>> = vec![Vec::new(); Side::ALL.len()];
-    for round in 0..QUERY_RUNS {
-        for (side, times) in Side::ALL.into_iter().zip(&mut times) {
-            let begun = Instant::now();
-            let response = http_client::get(sides.address(side), &case, TIMEOUT)?;
-            let took = millis(begun.elapsed());
-            let jobs = response.json()?["data"]["result"].as_array().map_or(0, Vec::len);
-            if response.status != 200 || jobs != series::JOBS {
-                let text = response.text();
-                return Err(io::Error::other(format!(
-                    "{} answers {}: {}",
-                    side.name(),
-                    response.status,
-                    &text[..text.len().min(300)]
-                )));
-            }
-            // The first one reads from the disk.
-            if round > 0 {
-                times.push(took);
-            }
-        }
-    }
-    let medians: Vec<f64> = times.iter().map(|times| median(times)).collect();
-    for (side, took) in Side::ALL.into_iter().zip(&medians) {
-        report.line(&format!("{}: sum by (job) (rate(x[5m])) over {hours} hours in {took:.1} ms", side.name()));
-    }
-    drop(sides);
-
-    let (kib, ready) = many(dir.path())?;
-    report.line(&format!("{MANY_SERIES} series: {kib:.3} KiB each, ready {ready:.2} s after a kill"));
-    let HistogramStats { native_bytes, classic_bytes, coarse_bytes, errors } = histograms::measure(dir.path(), end_ms)?;
-    report.line(&format!(
-        "a histogram takes {native_bytes:.1} bytes; {classic_bytes:.1} as classic series, {coarse_bytes:.1} with two for each doubling"
-    ));
-    let ratio = |values: [f64; 2]| format!("{:.3}", values[0] / values[1]);
-    let stats = [
-        ("metrics_cpu_ratio_vm", ratio([cpu[0].0, cpu[1].0])),
-        ("metrics_cpu_ratio_prom", ratio([cpu[0].0, cpu[2].0])),
-        ("metrics_bytes_per_sample", format!("{:.3}", cpu[0].1)),
-        ("vm_bytes_per_sample", format!("{:.3}", cpu[1].1)),
-        ("metrics_bytes_ratio_vm", ratio([cpu[0].1, cpu[1].1])),
-        ("histogram_bytes_ratio_classic", ratio([native_bytes, classic_bytes])),
-        ("histogram_bytes_ratio_coarse", ratio([native_bytes, coarse_bytes])),
-        ("histogram_p50_error_percent", format!("{:.3}", errors[0])),
-        ("histogram_p95_error_percent", format!("{:.3}", errors[1])),
-        ("histogram_p99_error_percent", format!("{:.3}", errors[2])),
-        ("metrics_kib_per_series", format!("{kib:.3}")),
-        ("q_rate_sum_ratio_vm", ratio([medians[0], medians[1]])),
-        ("q_rate_sum_ratio_prom", ratio([medians[0], medians[2]])),
-        ("metrics_ready_s", format!("{ready:.2}")),
-    ];
-    report.end(&stats, 0)
+/// The settings of a run.
+#[derive(Debug, Parser)]
+pub(crate) struct MetricsSettings {
+    /// What to measure.
+    #[arg(default_values = ["write", "series"])]
+    parts: Vec<Part>,
+    /// Hours of samples that `write` stores.
+    #[arg(long, default_value_t = 24, value_parser = value_parser!(u32).range(1..=168))]
+    hours: u32,
 }
 
-fn send(connection: &mut HttpConnection, side: Side, body: &[u8]) -> io::Result<()> {
-    let headers = [
-        ("content-type", "application/x-protobuf"),
-        ("content-encoding", "snappy"),
-        ("x-prometheus-remote-write-version", "0.1.0"),
-    ];
-    let response = connection.request("POST", "/api/v1/write", &headers, body)?;
-    if response.status != 204 && response.status != 200 {
-        return Err(io::Error::other(format!("{} answers {}: {}", side.name(), response.status, response.text())));
+#[derive(Debug, Clone, Copy, ValueEnum)]
+enum Part {
+    /// CPU time and disk space of remote write, and the time of a query over all hours.
+    Write,
+    /// The memory of 100,000 series, and the time until they are back after a kill.
+    Series,
+    /// Discovering and scraping 100 pods, beside Prometheus.
+    Scrape,
+}
+
+pub(crate) fn measure(settings: &MetricsSettings, run: &mut Run) -> io::Result<()> {
+    for part in &settings.parts {
+        match part {
+            Part::Write => {
+                // A rate needs a few samples.
+                let times = last_steps(run.size(settings.hours * STEPS_PER_HOUR).max(MANY_STEPS));
+                measure_ingestion(&times, run)?;
+                measure_query(&times, run)?;
+            }
+            Part::Series => measure_series(run)?,
+            Part::Scrape => scrape::measure(run)?,
+        }
     }
     Ok(())
 }
 
-pub(crate) fn wait_idle(process: u32) -> io::Result<()> {
-    let give_up = Instant::now() + TIMEOUT;
-    let (share, within) = IDLE;
-    while Instant::now() < give_up {
-        let before = process_cpu(process)?;
-        std::thread::sleep(within);
-        if process_cpu(process)?.saturating_sub(before).as_secs_f64() < share * within.as_secs_f64() {
-            return Ok(());
-        }
-    }
-    Err(io::Error::other("a program is never idle"))
+/// The milliseconds of the last `steps` samples of a series.
+fn last_steps(steps: u32) -> Range<i64> {
+    let end_ms = now().as_millis() / STEP_MS * STEP_MS;
+    end_ms - STEP_MS * i64::from(steps)..end_ms
 }
 
-/// Memory of many series, and the time until they are there again after a kill.
-fn many(dir: &std::path::Path) -> io::Result<(f64, f64)> {
-    let folder = dir.join("many");
-    std::fs::create_dir_all(&folder)?;
-    let start = || OutriggerProcess::start_accepting(&ProcessPlan::in_dir(&folder), TIMEOUT).map_err(io::Error::other);
-    let process = start()?;
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    let end_ms = i64::try_from(now.as_millis()).unwrap_or(i64::MAX) / STEP_MS * STEP_MS;
+/// Sends all samples of `series` series, and returns their number.
+fn send(sender: &mut Sender, series: usize, times: &Range<i64>) -> io::Result<u64> {
+    let mut day = Day::new(series);
+    let mut samples = 0;
+    for step in 0..(times.end - times.start) / STEP_MS {
+        for body in day.requests(times.start + step * STEP_MS, BATCH) {
+            sender.send(REMOTE_WRITE, &body)?;
+        }
+        samples += series as u64;
+    }
+    Ok(samples)
+}
+
+fn measure_ingestion(times: &Range<i64>, run: &mut Run) -> io::Result<()> {
+    run.note(&format!("{SERIES} series, {} minutes", (times.end - times.start) / 60_000));
+    run.note(&format!("VictoriaMetrics {}", VICTORIA_METRICS.version));
+    for side in Side::ALL {
+        let server = side.start(run.dir(), NO_SCRAPING)?;
+        let store = side.store(run.dir());
+        let before = process_cpu(server.id())?;
+        let begun = Instant::now();
+        let samples = send(&mut Sender::connect(server.address)?, SERIES, times)?;
+        let took = begun.elapsed();
+        side.flush(&server)?;
+        wait_idle(server.id(), &store)?;
+        let cpu = process_cpu(server.id())?.saturating_sub(before);
+        // Otherwise the size of VictoriaMetrics depends on which of its parts happen to be unmerged.
+        if side == Side::VictoriaMetrics {
+            http_client::get(server.address, "/internal/force_merge", TIMEOUT)?;
+            wait_idle(server.id(), &store)?;
+        }
+        drop(server);
+        let table = run.table(TABLE);
+        table.add("CPU µs per sample", side.name(), micros_each(cpu, samples));
+        table.add("samples per second", side.name(), samples as f64 / took.as_secs_f64());
+        table.add("bytes per sample", side.name(), FilesOf::dir(&store)?.bytes() as f64 / samples as f64);
+    }
+    Ok(())
+}
+
+fn measure_query(times: &Range<i64>, run: &mut Run) -> io::Result<()> {
+    let mut servers = Vec::new();
+    for side in Side::ALL {
+        servers.push((side.name(), side.start(run.dir(), NO_SCRAPING)?));
+    }
+    let query = percent_encoded("sum by (job) (rate(bench_requests_total[5m]))");
+    let range = format!("start={}&end={}", times.start / 1_000, times.end / 1_000);
+    // Without `nocache`, VictoriaMetrics would answer a repeated query from its cache of results.
+    let target = format!("/api/v1/query_range?query={query}&{range}&step=60&nocache=1");
+    for round in 0..=run.rounds(QUERY_ROUNDS) {
+        for (name, server) in &servers {
+            let begun = Instant::now();
+            let response = QueryClient::connect(server.address)?.ask(name, &target)?;
+            let took = begun.elapsed();
+            same(
+                &format!("the jobs of {name}"),
+                &response["data"]["result"].as_array().map(Vec::len),
+                &Some(series::JOBS),
+            )?;
+            // The first round reads from the disk.
+            if round > 0 {
+                run.table(TABLE).add("sum by (job) (rate(x[5m])), ms", name, millis(took));
+            }
+        }
+    }
+    Ok(())
+}
+
+fn measure_series(run: &mut Run) -> io::Result<()> {
+    let series = run.size(MANY_SERIES).max(BATCH);
+    let plan = ProcessPlan::in_dir(&run.dir().join("series"));
+    let process = start_collector(&plan)?;
     // Connections, buffers and the log's spare segments are there before they are counted.
-    let mut connection = HttpConnection::connect(process.web, TIMEOUT)?;
-    for body in Day::new(BATCH).requests(end_ms - 3_600_000, BATCH) {
-        send(&mut connection, Side::Outrigger, &body)?;
-    }
+    let mut sender = Sender::connect(process.web)?;
+    let hour_ago = last_steps(STEPS_PER_HOUR).start;
+    send(&mut sender, BATCH, &(hour_ago..hour_ago + STEP_MS))?;
     std::thread::sleep(Duration::from_secs(2));
-    let before = process_memory_kib(process.id())?;
-    let mut day = Day::new(MANY_SERIES);
-    for step in 0..MANY_STEPS {
-        let time_ms = end_ms - STEP_MS * i64::try_from(MANY_STEPS - step).unwrap_or(0);
-        for body in day.requests(time_ms, BATCH) {
-            send(&mut connection, Side::Outrigger, &body)?;
-        }
-    }
-    wait_idle(process.id())?;
-    let kib = process_memory_kib(process.id())?.saturating_sub(before) as f64 / MANY_SERIES as f64;
-    wait_counted(process.web)?;
+    let before = process_memory_mib(process.id())?;
+    send(&mut sender, series, &last_steps(MANY_STEPS))?;
+    wait_idle(process.id(), &plan.data_dir.join("metrics"))?;
+    let kib = (process_memory_mib(process.id())? - before) * 1024.0 / series as f64;
+    wait_counted(process.web, series)?;
     process.kill().map_err(io::Error::other)?;
-    let begun = Instant::now();
-    let process = start()?;
-    wait_counted(process.web)?;
-    let ready = begun.elapsed().as_secs_f64();
-    process.terminate(TIMEOUT).map_err(io::Error::other)?;
-    Ok((kib, ready))
+    let process = start_collector(&plan)?;
+    wait_counted(process.web, series)?;
+    let table = run.table(&format!("{series} series"));
+    table.add("ready after a kill, s", OURS, process.age().as_secs_f64());
+    table.add("memory, KiB per series", OURS, kib);
+    Ok(())
 }
 
-/// Waits until all series are found.
-fn wait_counted(web: SocketAddr) -> io::Result<()> {
-    let query = format!("/api/v1/query?query={}", percent_encoded("count({__name__=~\"bench_.*\"})"));
-    let wanted = MANY_SERIES.to_string();
-    let give_up = Instant::now() + TIMEOUT;
-    while Instant::now() < give_up {
-        let response = http_client::get(web, &query, TIMEOUT)?;
-        if response.status == 200 && response.json()?["data"]["result"][0]["value"][1] == *wanted {
-            return Ok(());
-        }
-        std::thread::sleep(Duration::from_millis(10));
-    }
-    Err(io::Error::other(format!("{wanted} series are not found in time")))
+fn wait_counted(web: SocketAddr, series: usize) -> io::Result<()> {
+    let is_counted = || Ok(count(web, r#"count({__name__=~"bench_.*"})"#)? == series);
+    Polling::every(Duration::from_millis(10)).until(&format!("{series} series"), is_counted)
+}
+
+/// The result of a query that counts; 0 if it has none.
+fn count(server: SocketAddr, query: &str) -> io::Result<usize> {
+    let response = http_client::get(server, &format!("/api/v1/query?query={}", percent_encoded(query)), TIMEOUT)?;
+    let result = response.json()?;
+    Ok(result["data"]["result"][0]["value"][1].as_str().and_then(|count| count.parse().ok()).unwrap_or(0))
 }

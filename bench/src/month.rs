@@ -2,10 +2,11 @@
 //!
 //! A second collector gets the last tenth of the same telemetry. Both have default settings, except for a longer retention.
 //! They take turns in each measurement. Pages are opened in Chromium, and PromQL panels also run on VictoriaMetrics.
+//! With `--dir`, a later run with the same traffic measures the data again without loading it.
 //!
 //! Always true: the run fails if a result is wrong or incomplete, after it has printed all figures.
 //!
-//! Start at [`run`].
+//! Start at [`measure`].
 
 mod loading;
 mod panels;
@@ -14,22 +15,23 @@ mod settings;
 mod telemetry;
 mod traces;
 
-pub use settings::MonthSettings;
+pub(crate) use settings::MonthSettings;
 
-use crate::day::{QueryClient, mib, now, same};
-use crate::mixed_fleet::KNOWN_REQUEST_ID;
-use crate::pages::{Browser, Page, PageSubjects, Visit, pages};
-use crate::process::{process_peak_memory_kib, sync_count, with_cpu_ms};
-use crate::report::{Report, scratch_dir};
-use crate::stats::{median, millis};
+use crate::harness::client::{QueryClient, same};
+use crate::harness::pages::{Browser, Page, PageSubjects, Visit, pages};
+use crate::harness::process::{process_peak_memory_mib, with_cpu};
+use crate::harness::stats::millis;
+use crate::harness::time::now;
+use crate::harness::victoria::VICTORIA_METRICS;
+use crate::harness::{OURS, Run};
+use crate::workloads::mixed_fleet::KNOWN_REQUEST_ID;
 use basics::Timestamp;
 use loading::{Collector, LoadStats, UNSEALED_MINUTES, load_peer, remembered};
 use model::{Signal, TimeRange};
 use serde_json::Value;
 use settings::Step;
-use std::path::Path;
-use std::time::Duration;
-use std::{fs, io};
+use std::io;
+use std::time::{Duration, Instant};
 use telemetry::Telemetry;
 use testkit::http_client::percent_encoded;
 
@@ -42,77 +44,64 @@ const UNSEALED_DISTANCE: Duration = Duration::from_secs(180);
 const RESTART_PAUSE: Duration = Duration::from_secs(2);
 /// A request of a page that takes this long is named on standard error.
 const SLOW_REQUEST_MS: u64 = 1_000;
-/// The index of the collector with all days. The other one has a tenth of them.
-const WHOLE: usize = 1;
+const ROUNDS: u32 = 3;
+/// The columns of the two collectors.
+const SIDES: [&str; 2] = ["The whole", "A tenth"];
+/// The index of the collector with all days.
+const WHOLE: usize = 0;
 
-/// A run, and what it has found so far.
-struct MonthRun {
+/// A run with its loaded collectors.
+struct MonthRun<'r> {
     telemetry: Telemetry,
     collectors: [Collector; 2],
     rounds: u32,
-    report: Report,
-    stats: Vec<(&'static str, String)>,
-    failures: Vec<String>,
+    run: &'r mut Run,
 }
 
-/// Loads both collectors, runs the chosen steps, and prints their tables.
-pub fn run(settings: &MonthSettings) -> io::Result<()> {
-    let scratch = scratch_dir()?;
-    let dir = settings.dir.as_deref().unwrap_or(scratch.path());
-    fs::create_dir_all(dir)?;
+/// Loads both collectors, and runs the chosen steps.
+pub(crate) fn measure(settings: &MonthSettings, run: &mut Run) -> io::Result<()> {
+    let dir = run.dir().to_owned();
+    let wanted = settings.traffic.sized_for(run);
     let last_full_hour = now().0 / HOUR_NANOS * HOUR_NANOS;
-    let (traffic, end) = remembered(&dir.join("traffic.json"), || Ok((settings.traffic, last_full_hour)))?;
-    if traffic != settings.traffic {
+    let (traffic, end) = remembered(&dir.join("traffic.json"), || Ok((wanted, last_full_hour)))?;
+    if traffic != wanted {
         return Err(io::Error::other(format!("{} was loaded with {traffic:?}; choose another --dir", dir.display())));
     }
     let telemetry = Telemetry::new(traffic, Timestamp(end));
-    let mut report = Report::begin("month", dir);
-    report.line(&format!("seed {}, {} days: {}", traffic.seed, traffic.days, telemetry.fleet.describe()));
+    run.note(&format!("seed {}, {} days: {}", traffic.seed, traffic.days, telemetry.fleet.describe()));
     let whole = Collector::load(&telemetry, telemetry.minutes(), &dir.join("whole"))?;
     let tenth = Collector::load(&telemetry, telemetry.minutes() / 10, &dir.join("tenth"))?;
-    let collectors = [tenth, whole];
-    let mut run =
-        MonthRun { telemetry, collectors, rounds: settings.rounds, report, stats: Vec::new(), failures: Vec::new() };
-    run.report_loading()?;
-    let syncs = sync_count(&run.collectors[WHOLE].process, Signal::Logs)?;
+    let mut month = MonthRun { telemetry, collectors: [whole, tenth], rounds: run.rounds(ROUNDS), run };
+    month.report_loading()?;
     for step in &settings.steps {
         match step {
-            Step::Restart => run.measure_restarts()?,
-            Step::Hour => run.measure_last_hour()?,
-            Step::Month => run.measure_all_days()?,
-            Step::Promql => run.measure_panels(&dir.join("peer"))?,
+            Step::Restart => month.measure_restarts()?,
+            Step::Hour => month.measure_last_hour()?,
+            Step::Month => month.measure_all_days()?,
+            Step::Promql => month.measure_panels()?,
         }
     }
-    run.put("month_incomplete_results", run.failures.len() as f64);
-    run.report.end(&run.stats, syncs)?;
-    if run.failures.is_empty() { Ok(()) } else { Err(io::Error::other(run.failures.join("\n"))) }
+    Ok(())
 }
 
-impl MonthRun {
+impl MonthRun<'_> {
     fn report_loading(&mut self) -> io::Result<()> {
         let whole = &self.collectors[WHOLE];
-        let LoadStats { logs, spans, samples, .. } = whole.load;
-        for (store, count) in [("logs", logs), (Signal::Spans.name(), spans), ("metrics", samples)] {
-            let bytes = whole.stored_bytes(store)? as f64;
-            self.report.line(&format!(
-                "{store}: {count} in {:.2} GB, {:.2} bytes each",
-                bytes / 1e9,
-                bytes / count as f64
-            ));
-        }
         if !whole.is_newly_loaded {
-            self.report.line("An earlier run loaded the data, and measured the next table.");
+            self.run.note("An earlier run loaded the data, and measured the table Loading.");
         }
-        let loads = self.collectors.each_ref().map(|collector| &collector.load);
-        let cpu = loads.map(|load| load.cpu_seconds * 1e6 / (load.logs + load.spans) as f64);
-        let peak = loads.map(|load| load.peak_mib);
-        let idle = loads.map(|load| load.idle_mib);
-        self.begin_table(["Loading", "A tenth", "The whole", "Growth"]);
-        let growth = self.add_ratio("CPU s per million log records and spans, with their metrics", cpu);
-        self.put("month_ingestion_cpu_growth", growth);
-        self.add_ratio("Peak memory, MiB", peak);
-        let growth = self.add_ratio("Idle memory afterwards, MiB", idle);
-        self.put("month_loaded_memory_growth", growth);
+        for (side, collector) in SIDES.into_iter().zip(&self.collectors) {
+            let LoadStats { logs, spans, samples, cpu_seconds, peak_mib, idle_mib } = collector.load;
+            let table = self.run.table("Loading");
+            for (store, count) in [("logs", logs), (Signal::Spans.name(), spans), ("metrics", samples)] {
+                table.add(&format!("Stored {store}, millions"), side, count as f64 / 1e6);
+                table.add(&format!("Stored {store}, GB"), side, collector.stored_bytes(store)? as f64 / 1e9);
+            }
+            let cpu = cpu_seconds * 1e6 / (logs + spans) as f64;
+            table.add("CPU s per million log records and spans, with their metrics", side, cpu);
+            table.add("Peak memory, MiB", side, peak_mib);
+            table.add("Idle memory afterwards, MiB", side, idle_mib);
+        }
         Ok(())
     }
 
@@ -124,60 +113,50 @@ impl MonthRun {
         for collector in &self.collectors {
             collector.fill_heads(&fresh, &self.telemetry)?;
         }
-        let mut times_ms = [Vec::new(), Vec::new()];
         for _ in 0..self.rounds {
-            for (collector, times_ms) in self.collectors.iter_mut().zip(&mut times_ms) {
-                times_ms.push(millis(collector.restart()?));
+            for (side, collector) in SIDES.into_iter().zip(&mut self.collectors) {
+                self.run.table("After `kill -9`").add("Time until ready, ms", side, millis(collector.restart()?));
                 std::thread::sleep(RESTART_PAUSE);
             }
         }
         for collector in &self.collectors {
             let target = query_target("logs", "| stats count()", fresh.last(UNSEALED_MINUTES));
-            let (_, result) = QueryClient::connect(collector.process.web)?.ask("the replayed records", &target)?;
+            let result = QueryClient::connect(collector.process.web)?.ask("the replayed records", &target)?;
             let sent = fresh.traffic.logs * u64::from(UNSEALED_MINUTES);
             // A run on the same directory a moment ago may have sent more.
             same("all unsealed records were replayed", &(result["rows"][0][0].as_u64() >= Some(sent)), &true)?;
         }
-        self.begin_table(["After `kill -9`", "A tenth", "The whole", "Growth"]);
-        let growth = self.add_ratio("Time until ready, ms", times_ms.map(|times| median(&times)));
-        self.put("month_ready_growth", growth);
-        let [tenth, whole] = &self.collectors;
-        let growth = self.add_ratio("Idle memory, MiB", [tenth.idle_mib()?, whole.idle_mib()?]);
-        self.put("month_idle_memory_growth", growth);
+        for (side, collector) in SIDES.into_iter().zip(&self.collectors) {
+            self.run.table("After `kill -9`").add("Idle memory, MiB", side, collector.idle_mib()?);
+        }
         Ok(())
     }
 
     fn measure_last_hour(&mut self) -> io::Result<()> {
         let mut browser = Browser::start()?;
         let hour = self.telemetry.last(60);
-        let mut worst: f64 = 0.0;
-        self.begin_table(["The last hour, CPU ms", "A tenth", "The whole", "Growth"]);
         for page in pages(&page_subjects(&self.telemetry)) {
-            let mut times_ms = [Vec::new(), Vec::new()];
             for round in (0..self.rounds).rev() {
                 let shift = ROUND_STEP * round;
                 let range = TimeRange { start: hour.start.saturating_sub(shift), end: hour.end.saturating_sub(shift) };
-                for (collector, times_ms) in times_ms.iter_mut().enumerate() {
-                    let visit = browser.open(&self.collectors[collector].process, &page, range)?;
-                    self.check_visit(&page, &visit);
-                    times_ms.push(visit.cpu_ms);
+                for (side, collector) in SIDES.into_iter().zip(&self.collectors) {
+                    let visit = browser.open(&collector.process, &page, range)?;
+                    check_visit(&page, &visit, self.run);
+                    self.run.table("The last hour, CPU ms").add(page.name, side, millis(visit.cpu));
                 }
             }
-            worst = worst.max(self.add_ratio(page.name, times_ms.map(|times| median(&times))));
         }
-        self.put("month_last_hour_growth_max", worst);
         Ok(())
     }
 
     fn measure_all_days(&mut self) -> io::Result<()> {
         let mut browser = Browser::start()?;
         let range = self.telemetry.last(self.telemetry.minutes());
-        self.begin_table(["All days", "CPU s", "Slowest request, s", "Complete"]);
         for page in pages(&page_subjects(&self.telemetry)) {
             let visit = browser.open(&self.collectors[WHOLE].process, &page, range)?;
             let slowest = visit.requests.iter().map(|request| request.took_ms).max().unwrap_or(0);
-            let outcome = if self.check_visit(&page, &visit) { "yes" } else { "**no**" };
-            self.add_timing(page.name, visit.cpu_ms, Duration::from_millis(slowest), outcome);
+            check_visit(&page, &visit, self.run);
+            self.add_timing(page.name, visit.cpu, Duration::from_millis(slowest));
         }
         let LoadStats { logs, spans, .. } = self.collectors[WHOLE].load;
         let oldest_trace = hex::encode(self.telemetry.minute(self.telemetry.minutes() - 1).first_trace_id);
@@ -199,80 +178,65 @@ impl MonthRun {
             let found = result["rows"][0][0].as_f64().unwrap_or(0.0);
             same(&format!("a p99 of {found} is near {expected}"), &((found / expected - 1.0).abs() < 0.02), &true)
         })?;
-        self.put("month_peak_memory_mib", mib(process_peak_memory_kib(self.collectors[WHOLE].process.id())?));
+        let peak = process_peak_memory_mib(self.collectors[WHOLE].process.id())?;
+        self.run.table("Queries over all days").add("Peak memory, MiB", SIDES[WHOLE], peak);
         Ok(())
     }
 
-    fn measure_panels(&mut self, peer_dir: &Path) -> io::Result<()> {
-        let peer = load_peer(&self.telemetry, peer_dir)?;
+    fn measure_panels(&mut self) -> io::Result<()> {
+        let peer = load_peer(&self.telemetry, &self.run.dir().join("peer"))?;
+        self.run.note(&format!("VictoriaMetrics {}", VICTORIA_METRICS.version));
         let range = self.telemetry.last(self.telemetry.minutes());
-        let mut worst: f64 = 0.0;
-        self.begin_table(["PromQL over all days, CPU ms", "VictoriaMetrics", "Outrigger", "Ratio"]);
+        let process = &self.collectors[WHOLE].process;
         for panel in panels::panels(&self.telemetry) {
-            let process = &self.collectors[WHOLE].process;
-            let mut times_ms = [Vec::new(), Vec::new()];
-            for _ in 0..=self.rounds {
+            for round in 0..=self.rounds {
                 let theirs = panel.query(peer.id(), peer.address, range)?;
                 let ours = panel.query(process.id(), process.web, range)?;
                 if let Some(difference) = ours.difference_from(&theirs) {
-                    self.failures.push(format!("{}: {difference}", panel.name));
+                    self.run.fail(&format!("{}: {difference}", panel.name));
                 }
-                times_ms[0].push(theirs.cpu_ms);
-                times_ms[1].push(ours.cpu_ms);
+                // The first round warms up.
+                if round > 0 {
+                    let table = self.run.table("PromQL over all days, CPU ms");
+                    table.add(panel.name, OURS, ours.cpu_ms);
+                    table.add(panel.name, VICTORIA_METRICS.name, theirs.cpu_ms);
+                }
             }
-            // The first round warms up.
-            worst = worst.max(self.add_ratio(panel.name, times_ms.map(|times| median(&times[1..]))));
         }
-        self.put("month_promql_ratio_vm_max", worst);
         Ok(())
-    }
-
-    /// Notes the requests that failed. True when there are none.
-    fn check_visit(&mut self, page: &Page, visit: &Visit) -> bool {
-        let failures_before = self.failures.len();
-        if !visit.requests.iter().any(|request| request.target.contains(page.endpoint)) {
-            self.failures.push(format!("{}: it never requested {}", page.name, page.endpoint));
-        }
-        for request in &visit.requests {
-            let description = format!("{}: {} {}", page.name, request.target, request.body.as_deref().unwrap_or(""));
-            if request.took_ms >= SLOW_REQUEST_MS {
-                eprintln!("bench month: {} ms for {description}", request.took_ms);
-            }
-            if let Some(problem) = &request.problem {
-                self.failures.push(format!("{description}: {problem}"));
-            }
-        }
-        self.failures.len() == failures_before
     }
 
     fn check_query(&mut self, name: &str, target: &str, check: impl Fn(&Value) -> io::Result<()>) -> io::Result<()> {
         let process = &self.collectors[WHOLE].process;
         let mut client = QueryClient::connect(process.web)?;
-        let begun = std::time::Instant::now();
-        let (response, cpu_ms) = with_cpu_ms(process.id(), || Ok(client.ask(name, target)))?;
-        let checked = response.and_then(|(_, response)| check(&response));
-        self.add_timing(name, cpu_ms, begun.elapsed(), if checked.is_ok() { "yes" } else { "**no**" });
-        self.failures.extend(checked.err().map(|error| error.to_string()));
+        let begun = Instant::now();
+        let (response, cpu) = with_cpu(process.id(), || Ok(client.ask(name, target)))?;
+        self.add_timing(name, cpu, begun.elapsed());
+        if let Err(error) = response.and_then(|response| check(&response)) {
+            self.run.fail(&error.to_string());
+        }
         Ok(())
     }
 
-    fn begin_table(&mut self, headings: [&str; 4]) {
-        self.report.line(&format!("\n| {} |\n|---|--:|--:|--:|", headings.join(" | ")));
+    fn add_timing(&mut self, name: &str, cpu: Duration, slowest: Duration) {
+        self.run.table("All days, CPU s").add(name, SIDES[WHOLE], cpu.as_secs_f64());
+        self.run.table("All days, slowest request, s").add(name, SIDES[WHOLE], slowest.as_secs_f64());
     }
+}
 
-    /// Adds a row, and returns the second value over the first.
-    fn add_ratio(&mut self, name: &str, values: [f64; 2]) -> f64 {
-        let ratio = values[1] / values[0];
-        self.report.line(&format!("| {name} | {:.1} | {:.1} | {ratio:.2} |", values[0], values[1]));
-        ratio
+/// Notes the requests that failed.
+fn check_visit(page: &Page, visit: &Visit, run: &mut Run) {
+    if !visit.requests.iter().any(|request| request.target.contains(page.endpoint)) {
+        run.fail(&format!("{}: it never requested {}", page.name, page.endpoint));
     }
-
-    fn add_timing(&mut self, name: &str, cpu_ms: f64, took: Duration, outcome: &str) {
-        self.report.line(&format!("| {name} | {:.2} | {:.2} | {outcome} |", cpu_ms / 1e3, took.as_secs_f64()));
-    }
-
-    fn put(&mut self, name: &'static str, value: f64) {
-        self.stats.push((name, format!("{value:.2}")));
+    for request in &visit.requests {
+        let description = format!("{}: {} {}", page.name, request.target, request.body.as_deref().unwrap_or(""));
+        if request.took_ms >= SLOW_REQUEST_MS {
+            eprintln!("bench: {} ms for {description}", request.took_ms);
+        }
+        if let Some(problem) = &request.problem {
+            run.fail(&format!("{description}: {problem}"));
+        }
     }
 }
 

@@ -5,29 +5,26 @@
 //!
 //! Always true: the run fails if two answers to a query differ, or if one differs from a count made from the requests.
 //!
-//! Start at [`run`].
+//! Start at [`measure`].
 
 mod counts;
 mod duckdb;
 mod input;
-
-pub mod masking;
 mod queries;
-mod request_lines;
-mod requests;
 mod result_table;
-pub mod rules;
 mod settings;
-mod side;
-mod table;
+pub(crate) mod side;
 
-pub use settings::{VersusSettings, Workload};
+pub(crate) use settings::VersusSettings;
 
-use crate::day::{DAY, mib, now, wake_machine};
-use crate::process::{process_cpu, process_peak_memory_kib, with_cpu_ms};
-use crate::report::{Report, scratch_dir};
-use crate::stats::{median, seconds_per_million};
-use crate::{machine, peer};
+use crate::harness::load::in_parallel;
+use crate::harness::process::{process_cpu, process_peak_memory_mib, with_cpu};
+use crate::harness::server::outrigger_binary;
+use crate::harness::stats::{median, millis, seconds_per_million};
+use crate::harness::time::DAY;
+use crate::harness::victoria::VICTORIA_LOGS;
+use crate::harness::waiting::wake_machine;
+use crate::harness::{BEFORE, OURS, Run};
 use duckdb::DuckDb;
 use input::Input;
 use model::TimeRange;
@@ -35,87 +32,56 @@ use queries::{Language, Query};
 use result_table::ResultTable;
 use side::{Program, Side};
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::io;
 use std::time::Duration;
-use std::{fs, io, thread};
-use table::{BEFORE, DUCKDB, OURS, RowKind, Table, VICTORIA_LOGS};
-use testkit::outrigger_process::binary_path;
 
-/// Runs the comparison and prints its tables.
-pub fn run(settings: &VersusSettings) -> io::Result<()> {
-    let mut programs = vec![(OURS, Program::Outrigger(binary_path()))];
-    programs.extend(settings.before.clone().map(|binary| (BEFORE, Program::Outrigger(binary))));
-    programs.push((VICTORIA_LOGS, Program::VictoriaLogs(peer::VICTORIA_LOGS.build()?)));
-    let scratch = scratch_dir()?;
-    let dir = settings.dir.as_deref().unwrap_or(scratch.path());
-    fs::create_dir_all(dir)?;
-    let has_queries = settings.workloads.iter().any(|workload| workload.has_queries());
-    let mut report = Report::begin(if has_queries { "versus" } else { "versus-shippers" }, dir);
+const ROUNDS: u32 = 3;
+const DUCKDB: &str = "DuckDB";
 
-    let mut tables = Vec::new();
-    let mut syncs = 0;
+pub(crate) fn measure(settings: &VersusSettings, run: &mut Run) -> io::Result<()> {
+    let mut programs = vec![(OURS, Program::Outrigger { binary: outrigger_binary()?, config: String::new() })];
+    if let Some(binary) = settings.before.clone() {
+        programs.push((BEFORE, Program::Outrigger { binary, config: String::new() }));
+    }
+    // A compiler must not run beside the first side.
+    VICTORIA_LOGS.build()?;
+    programs.push((VICTORIA_LOGS.name, Program::VictoriaLogs));
+    run.note(&format!("VictoriaLogs {}", VICTORIA_LOGS.version));
+
     for workload in &settings.workloads {
-        let mut input = Input::prepare(*workload, settings, &mut report)?;
+        let mut input = Input::prepare(*workload, settings, run)?;
         if settings.no_duckdb {
-            let runs = input.queries.iter_mut().flat_map(|query| &mut query.runs);
-            for run in runs {
-                run.forms.retain(|(language, _)| *language != Language::Sql);
+            for query_run in input.queries.iter_mut().flat_map(|query| &mut query.runs) {
+                query_run.forms.retain(|(language, _)| *language != Language::Sql);
             }
         }
-        let mut table = Table::new(workload.name(), input.records);
-        for round in 0..settings.rounds {
+        let title = format!("{} {} lines", input.records, workload.name());
+        for round in 0..run.rounds(ROUNDS) {
             let mut sides = Vec::new();
-            for (name, program) in programs.iter().cycle().skip(round).take(programs.len()) {
-                let side =
-                    Side::start(name, program, input.days, &dir.join(format!("{}-{name}-{round}", workload.name())))?;
-                eprintln!(
-                    "bench versus: round {round}, sending {} lines to {name}, process {}",
-                    workload.name(),
-                    side.id()
-                );
+            for (name, program) in programs.iter().cycle().skip(round as usize).take(programs.len()) {
+                let dir = run.dir().join(format!("{}-{name}-{round}", workload.name()));
+                let side = Side::start(name, program, input.days, &dir)?;
+                eprintln!("bench: round {round}, sending {title} to {name}, process {}", side.id());
                 let took = side.send_all(&input.routes, &input.requests)?;
-                report.line(&format!("round {round}: {name} took all requests in {:.1} s", took.as_secs_f64()));
+                run.note(&format!("round {round}: {name} took all requests in {:.1} s", took.as_secs_f64()));
                 sides.push(side);
             }
-            measure(&sides, &input, &mut table, &mut report)?;
-            syncs += sides.iter().map(Side::syncs).sum::<io::Result<u64>>()?;
+            measure_round(&sides, &input, &title, run)?;
         }
-        tables.push(table);
+        summarize(workload.name(), &input, &title, run);
     }
-
-    let date: String = now().to_string().chars().take("2026-01-01".len()).collect();
-    let text = format!(
-        "{}\nMeasured on {date}: VictoriaLogs {}, rounds: {}; {}.\n",
-        table::render(&tables),
-        peer::VICTORIA_LOGS.version,
-        settings.rounds,
-        machine::describe(dir)
-    );
-    report.line(&format!("\n{text}"));
-    if settings.writes_docs {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/performance.md");
-        fs::write(&path, table::replace_in(&fs::read_to_string(&path)?, &text)?)?;
-    }
-    let ratios = table::ratios(&tables);
-    report.end(&ratios.iter().map(|(name, ratio)| (name.as_str(), format!("{ratio:.3}"))).collect::<Vec<_>>(), syncs)
+    Ok(())
 }
 
 /// Adds the figures of one round, from sides that have all requests.
-fn measure(sides: &[Side], input: &Input, table: &mut Table, report: &mut Report) -> io::Result<()> {
-    thread::scope(|scope| {
-        let waits: Vec<_> = sides.iter().map(|side| scope.spawn(|| side.wait_flushed(input.records))).collect();
-        waits.into_iter().try_for_each(|wait| wait.join().expect("waiting does not panic"))
-    })?;
+fn measure_round(sides: &[Side], input: &Input, title: &str, run: &mut Run) -> io::Result<()> {
+    in_parallel(sides, |side| side.wait_flushed(input.records))?;
     for side in sides {
         let cpu = seconds_per_million(process_cpu(side.id())?, input.records);
-        table.add(RowKind::Cost, "ingestion, CPU s per million records", side.name, cpu);
-        let bytes = side.stored_bytes()? as f64 / input.records as f64;
-        table.add(RowKind::Cost, "disk space, bytes per record", side.name, bytes);
-        report.line(&format!(
-            "{}: {:.0} MiB at most before any query",
-            side.name,
-            mib(process_peak_memory_kib(side.id())?)
-        ));
+        let table = run.table(title);
+        table.add("ingestion, CPU s per million records", side.name, cpu);
+        table.add("disk space, bytes per record", side.name, side.stored_bytes()? as f64 / input.records as f64);
+        table.add("memory before any query, MiB", side.name, process_peak_memory_mib(side.id())?);
     }
     let ours = sides.iter().find(|side| side.name == OURS).expect("this build is a side");
     let range = TimeRange { start: input.start, end: input.start.saturating_add(DAY * input.days) };
@@ -124,9 +90,8 @@ fn measure(sides: &[Side], input: &Input, table: &mut Table, report: &mut Report
     let mut duckdb = has_sql.then(|| DuckDb::start(&ours.store, range.end)).transpose()?;
     wake_machine();
     for query in &input.queries {
-        let kind = if query.is_summarized { RowKind::Query } else { RowKind::IndexedCount };
-        for (side, cpu_ms) in run_in_turns(sides, duckdb.as_mut(), query, range, report)? {
-            table.add(kind, &format!("{}, CPU ms", query.name), side, cpu_ms);
+        for (side, cpu_ms) in run_in_turns(sides, duckdb.as_mut(), query, range, run)? {
+            run.table(title).add(&query.label(), side, cpu_ms);
         }
     }
     if let Some(fresh) = &input.fresh {
@@ -134,19 +99,34 @@ fn measure(sides: &[Side], input: &Input, table: &mut Table, report: &mut Report
             side.send_all(&input.routes, &fresh.requests)?;
         }
         // VictoriaLogs needs a moment to make new lines searchable, and then merges them.
-        for side in sides.iter().filter(|side| side.name == VICTORIA_LOGS) {
+        for side in sides.iter().filter(|side| side.name == VICTORIA_LOGS.name) {
             side.wait_flushed(0)?;
         }
         for query in &fresh.queries {
-            for (side, cpu_ms) in run_in_turns(sides, None, query, fresh.range, report)? {
-                table.add(RowKind::Query, &format!("{}, CPU ms", query.name), side, cpu_ms);
+            for (side, cpu_ms) in run_in_turns(sides, None, query, fresh.range, run)? {
+                run.table(title).add(&query.label(), side, cpu_ms);
             }
         }
     }
     for side in sides {
-        table.add(RowKind::Cost, "peak memory, MiB", side.name, mib(process_peak_memory_kib(side.id())?));
+        run.table(title).add("peak memory, MiB", side.name, process_peak_memory_mib(side.id())?);
     }
-    run_in_turns(sides, None, &counts::count_all(input.records), range, report).map(drop)
+    run_in_turns(sides, None, &counts::count_all(input.records), range, run).map(drop)
+}
+
+/// Adds the geometric mean and the worst of a workload's ratios over each other side.
+fn summarize(workload: &str, input: &Input, title: &str, run: &mut Run) {
+    let fresh_queries = input.fresh.iter().flat_map(|fresh| &fresh.queries);
+    let queries: Vec<&Query> = input.queries.iter().chain(fresh_queries).filter(|query| query.is_summarized).collect();
+    for peer in [BEFORE, VICTORIA_LOGS.name, DUCKDB] {
+        let ratios: Vec<f64> =
+            queries.iter().filter_map(|query| run.table(title).ratio(&query.label(), peer)).collect();
+        let Some(worst) = ratios.iter().copied().reduce(f64::max) else { continue };
+        let mean = ratios.iter().product::<f64>().powf(1.0 / ratios.len() as f64);
+        let summary = run.table("ratio of CPU time");
+        summary.add(&format!("{workload} over {peer}: geometric mean of queries"), OURS, mean);
+        summary.add(&format!("{workload} over {peer}: worst query"), OURS, worst);
+    }
 }
 
 /// Checks every answer, and returns the median CPU time of each side's fastest form, in milliseconds.
@@ -155,33 +135,28 @@ fn run_in_turns(
     mut duckdb: Option<&mut DuckDb>,
     query: &Query,
     whole: TimeRange,
-    report: &mut Report,
+    run: &mut Run,
 ) -> io::Result<BTreeMap<&'static str, f64>> {
     let mut times_ms: BTreeMap<(usize, &'static str), Vec<f64>> = BTreeMap::new();
-    for (number, run) in (0..).zip(&query.runs) {
+    for (number, query_run) in (0..).zip(&query.runs) {
         // No request is sent twice, so a cache of responses would not help.
         let range = TimeRange { end: whole.end.saturating_sub(Duration::from_millis(number)), ..whole };
-        let mut right = run.count.map(ResultTable::from_count);
-        for (form, (language, text)) in run.forms.iter().enumerate() {
+        let mut right = query_run.count.map(ResultTable::from_count);
+        for (form, (language, text)) in query_run.forms.iter().enumerate() {
             let mut responses = Vec::new();
             for side in sides {
                 if let Some(target) = side.target(*language, text, range) {
                     let mut connection = side.connect()?;
                     let request = || Ok(connection.request("GET", &target, &[], &[])?.text());
-                    responses.push((side.name, with_cpu_ms(side.id(), request)?));
+                    responses.push((side.name, with_cpu(side.id(), request)?));
                 }
             }
             if *language == Language::Sql
                 && let Some(duckdb) = &mut duckdb
             {
-                responses.push((DUCKDB, with_cpu_ms(duckdb.id(), || duckdb.query(text))?));
+                responses.push((DUCKDB, with_cpu(duckdb.id(), || duckdb.query(text))?));
             }
-            for (side, (response, cpu_ms)) in responses {
-                // An older build may not finish an aggregation. It then has no figure for that query.
-                if side == BEFORE && response.contains(r#""cut_short":""#) {
-                    report.line(&format!("{side} did not finish {text}"));
-                    continue;
-                }
+            for (side, (response, cpu)) in responses {
                 let is_approximate = response.contains(r#""approximate":true"#);
                 let wrong = |found: &str| io::Error::other(format!("{side} answered `{text}` with {found:.500}"));
                 let response = ResultTable::read(*language, &response).ok_or_else(|| wrong(&response))?;
@@ -190,13 +165,13 @@ fn run_in_turns(
                     return Err(wrong(&difference));
                 }
                 right.get_or_insert(response);
-                times_ms.entry((form, side)).or_default().push(cpu_ms);
+                times_ms.entry((form, side)).or_default().push(millis(cpu));
             }
         }
     }
     let mut fastest = BTreeMap::new();
     for ((form, side), times_ms) in times_ms {
-        report.line(&format!("{side}: {times_ms:.1?} ms for {}", query.runs[0].forms[form].1));
+        run.note(&format!("{side}: {times_ms:.1?} ms for {}", query.runs[0].forms[form].1));
         let best = fastest.entry(side).or_insert(f64::INFINITY);
         *best = median(&times_ms[1..]).min(*best);
     }

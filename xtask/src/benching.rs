@@ -8,10 +8,8 @@ use crate::{ready, stage};
 const PEERS: &[(&str, &str)] = &[
     ("cache", "redis"),
     ("broker", "brokers"),
-    ("metrics", "prometheus"),
+    ("metrics", "discovery"),
     ("month", "browser"),
-    ("dashboard", "browser"),
-    ("pods", "browser"),
     ("clickhouse", "clickhouse"),
     ("clickhouse", "browser"),
     ("versus", "sdks"),

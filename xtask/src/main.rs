@@ -8,6 +8,7 @@ mod benching;
 mod book;
 mod builds;
 mod failure;
+mod figures;
 mod files;
 mod fuzzing;
 mod inputs;
@@ -54,6 +55,8 @@ enum Task {
     /// Run a benchmark; `bench --help` builds and lists them
     #[command(disable_help_flag = true)]
     Bench(ForwardedArguments),
+    /// Write the figures of the READMEs and of docs/performance.md from bench/results
+    Figures,
     /// Run real programs and test suites against the cache and against Redis; see `judge cache --help`
     #[command(disable_help_flag = true)]
     Judge(ForwardedArguments),
@@ -80,6 +83,7 @@ fn main() -> ExitCode {
         Task::Book => book::build(),
         Task::Size { checkout } => size::run(&checkout.unwrap_or_else(repository)),
         Task::Bench(ForwardedArguments { arguments }) => benching::bench(&arguments),
+        Task::Figures => figures::write(),
         Task::Judge(ForwardedArguments { arguments }) => judging::judge(&arguments),
         Task::Pictures => page::pictures(),
         Task::Fuzz(request) => fuzzing::run(&request),

@@ -87,6 +87,7 @@ const RULES: &[Rule] = &[
     Rule { name: "outside bytes are never indexed", check: code_words::no_indexing },
     Rule { name: "no path of one machine", check: public_text::no_machine_paths },
     Rule { name: "links lead somewhere", check: public_text::links },
+    Rule { name: "figures are those of the results", check: public_text::current_figures },
 ];
 
 /// Checks the repository and prints what breaks a rule.

@@ -73,7 +73,7 @@ impl ProcessPlan {
         self
     }
 
-    /// Keeps all records in memory and in the log, as the ingest and replay benchmarks require.
+    /// Keeps all records in memory and in the log, so that a start replays all of them.
     pub fn without_sealing(mut self) -> ProcessPlan {
         self.collector_yaml.push_str("  logs: { seal: false }\n");
         self
@@ -270,9 +270,7 @@ impl OutriggerProcess {
     fn address(&self, name: &str) -> SocketAddr {
         let all = fs::read(&self.log_path).unwrap_or_default();
         let latest = usize::try_from(self.earlier_bytes).ok().and_then(|start| all.get(start..)).unwrap_or_default();
-        // Benchmarks also start earlier builds, which name this row differently.
-        listening_address(&String::from_utf8_lossy(latest).replace("page, API", "web UI, API"), name)
-            .unwrap_or(NOT_LISTENING)
+        listening_address(&String::from_utf8_lossy(latest), name).unwrap_or(NOT_LISTENING)
     }
 
     /// The id of the process; with a wrapper, of the wrapper.

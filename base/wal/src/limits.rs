@@ -67,7 +67,7 @@ pub(crate) const FILL_BYTES: u64 = 64 * KIB;
 pub(crate) const FILL_SYNC_BYTES: u64 = 512 * KIB;
 
 /// Pause after each such sync, unless the writer needs the spare soon. Filled without pauses and in larger pieces, a segment takes a
-/// processor and the disk for 80 ms, and commits meanwhile wait some 10 ms instead of 1 (`cargo xtask bench ack`).
+/// processor and the disk for 80 ms, and commits meanwhile wait some 10 ms instead of 1.
 pub(crate) const FILL_PAUSE: Duration = Duration::from_millis(1);
 
 /// Bodies up to this length are copied into the batch; longer ones are passed to the write call in place.

@@ -1,7 +1,9 @@
 //! The side that goes through a queue-bridge, over HTTP.
 
-use super::{BATCH, CLIENTS, Side, payload, side_by_side};
-use crate::queue::http_side::HttpSide;
+use super::{BATCH, CLIENTS, Side, payload};
+use crate::harness::load::in_parallel;
+use crate::harness::server::Server;
+use crate::queue::http_side;
 use parking_lot::Mutex;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
@@ -11,20 +13,12 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use testkit::DEADLINE;
 use testkit::http_client::{HttpConnection, HttpResponse};
 
-const TOPICS: &str = "/api/v1/queue/topics";
+const TOPIC: &str = "/api/v1/queue/topics/orders";
 const SUBSCRIPTION: &str = "/subscriptions/billing";
 
 pub(super) struct Bridge {
-    process: HttpSide,
-    topic: &'static str,
+    process: Server,
     idle: Mutex<Vec<HttpConnection>>,
-}
-
-/// The format in which messages are pulled.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Format {
-    Plain,
-    Binary,
 }
 
 #[derive(Deserialize)]
@@ -46,41 +40,23 @@ struct SettleResult<'r> {
 
 #[derive(Deserialize)]
 struct PullResponse<'r> {
-    #[serde(borrow)]
-    messages: Vec<LeasedMessage<'r>>,
+    messages: Vec<IgnoredAny>,
     batch_receipt: Option<&'r str>,
     #[serde(default)]
     unsettled: Vec<SettleResult<'r>>,
 }
 
-#[derive(Deserialize)]
-struct LeasedMessage<'r> {
-    receipt: &'r str,
-    #[serde(default)]
-    data_length: usize,
-}
-
 impl Bridge {
     /// Starts a queue-bridge on the broker at `url`, and creates the subscription.
     pub(super) fn start(dir: &Path, url: &str) -> io::Result<Bridge> {
-        let process = HttpSide::start(dir, &format!("  backend: {{ url: \"{url}\", installation: bench }}\n"))?;
-        Bridge::subscribe(process, "orders")
-    }
-
-    /// Starts an earlier build, as a second installation with a topic of its own.
-    pub(super) fn start_baseline(binary: &Path, dir: &Path, url: &str) -> io::Result<Bridge> {
-        let process = HttpSide::start_binary(binary, dir, &format!("  backend: {{ url: \"{url}\" }}\n"))?;
-        Bridge::subscribe(process, "baseline")
-    }
-
-    fn subscribe(process: HttpSide, topic: &'static str) -> io::Result<Bridge> {
-        let bridge = Bridge { process, topic, idle: Mutex::default() };
+        let process = http_side::start(dir, &format!("  backend: {{ url: \"{url}\", installation: bench }}\n"))?;
+        let bridge = Bridge { process, idle: Mutex::default() };
         bridge.request("PUT", SUBSCRIPTION, "{}")?;
         Ok(bridge)
     }
 
     pub(super) fn process_id(&self) -> u32 {
-        self.process.process_id()
+        self.process.id()
     }
 
     /// The messages that the subscription reports as waiting.
@@ -93,8 +69,7 @@ impl Bridge {
         let idle = self.idle.lock().pop().filter(HttpConnection::is_open);
         let mut connection = idle.map_or_else(|| HttpConnection::connect(self.process.address, DEADLINE), Ok)?;
         let headers = [("content-type", "application/json")];
-        let response =
-            connection.request(method, &format!("{TOPICS}/{}{path}", self.topic), &headers, body.as_bytes())?;
+        let response = connection.request(method, &format!("{TOPIC}{path}"), &headers, body.as_bytes())?;
         self.idle.lock().push(connection);
         if response.status >= 300 {
             return Err(io::Error::other(format!("{method} {path} got {}: {}", response.status, response.text())));
@@ -102,42 +77,14 @@ impl Bridge {
         Ok(response)
     }
 
-    /// Receives and acknowledges `count` messages.
-    pub(super) fn consume_as(&self, format: Format, count: usize) -> io::Result<()> {
-        let unclaimed = AtomicUsize::new(count);
-        side_by_side(|| {
-            // A consumer asks only for messages that no other one will, so that none waits at the end.
-            let claim = |left: usize| (left > 0).then(|| left.saturating_sub(BATCH / CLIENTS));
-            let mut pending = None;
-            while let Ok(left) = unclaimed.fetch_update(Ordering::Relaxed, Ordering::Relaxed, claim) {
-                let mut claimed = left.min(BATCH / CLIENTS);
-                while claimed > 0 {
-                    claimed -= self.consume_some(claimed, format, &mut pending)?;
-                }
-            }
-            pending.map_or(Ok(()), |settlement| self.settle(&settlement))
-        })
-    }
-
     /// Pulls once, and returns how many messages there were. `pending` is the settlement that the next request carries.
-    fn consume_some(&self, count_max: usize, format: Format, pending: &mut Option<String>) -> io::Result<usize> {
+    fn consume_some(&self, count_max: usize, pending: &mut Option<String>) -> io::Result<usize> {
         let settle = pending.take().map(|settlement| format!(r#","settle":[{settlement}]"#)).unwrap_or_default();
-        let format = if format == Format::Binary { r#","format":"binary""# } else { "" };
-        let pull = format!(r#"{{"max_messages":{count_max},"wait_ms":1000{format}{settle}}}"#);
+        let pull = format!(r#"{{"max_messages":{count_max},"wait_ms":1000{settle}}}"#);
         let response = self.request("POST", &format!("{SUBSCRIPTION}/pull"), &pull)?;
-        let mut values = serde_json::Deserializer::from_slice(&response.body).into_iter();
-        let PullResponse { messages, batch_receipt, unsettled } =
-            values.next().ok_or(io::ErrorKind::UnexpectedEof)??;
-        let payload_bytes = (response.body.len() - values.byte_offset()).saturating_sub(1);
-        if payload_bytes != messages.iter().map(|message| message.data_length).sum::<usize>() {
-            return Err(io::Error::other("the payloads of a response do not have the lengths that it lists"));
-        }
+        let PullResponse { messages, batch_receipt, unsettled } = serde_json::from_slice(&response.body)?;
         check_settled(&unsettled)?;
         *pending = batch_receipt.map(ack);
-        // An earlier build has no receipts for batches.
-        if pending.is_none() && !messages.is_empty() {
-            self.settle(&Vec::from_iter(messages.iter().map(|message| ack(message.receipt))).join(","))?;
-        }
         Ok(messages.len())
     }
 
@@ -145,11 +92,6 @@ impl Bridge {
         let response = self.request("POST", &format!("{SUBSCRIPTION}/settle"), &format!("[{settlements}]"))?;
         let Results::<SettleResult<'_>> { results } = serde_json::from_slice(&response.body)?;
         check_settled(&results)
-    }
-
-    /// Pulls from another subscription, which has no messages. Each has a topic of its own.
-    pub(super) fn pull_empty(&self, number: usize) -> io::Result<()> {
-        self.request("POST", &format!("-{number}{SUBSCRIPTION}/pull"), "{}").map(drop)
     }
 
     /// Lets one pull take several messages of a key.
@@ -193,6 +135,19 @@ impl Side for Bridge {
     }
 
     fn consume(&self, count: usize) -> io::Result<()> {
-        self.consume_as(Format::Plain, count)
+        let unclaimed = AtomicUsize::new(count);
+        in_parallel(0..CLIENTS, |_| {
+            // A consumer asks only for messages that no other one will, so that none waits at the end.
+            let claim = |left: usize| (left > 0).then(|| left.saturating_sub(BATCH / CLIENTS));
+            let mut pending = None;
+            while let Ok(left) = unclaimed.fetch_update(Ordering::Relaxed, Ordering::Relaxed, claim) {
+                let mut claimed = left.min(BATCH / CLIENTS);
+                while claimed > 0 {
+                    claimed -= self.consume_some(claimed, &mut pending)?;
+                }
+            }
+            pending.map_or(Ok(()), |settlement| self.settle(&settlement))
+        })?;
+        Ok(())
     }
 }

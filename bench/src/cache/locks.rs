@@ -3,7 +3,8 @@
 //! `redis-benchmark` repeats one command, so most of its locks would be neither free nor its own.
 
 use super::sides::{Side, Sides};
-use crate::process::process_cpu;
+use crate::harness::process::process_cpu;
+use crate::harness::stats::micros_each;
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
 
@@ -12,8 +13,8 @@ const RELEASE: &str =
     "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) else return 0 end";
 const TOKEN: &str = "6f1c2a9e4b7d4e0f8a3c5d2e1b9f7a60";
 
-/// Microseconds for each lock, when each connection takes and then releases `pipeline` locks at a time.
-pub(super) fn cpu_us(sides: &Sides, side: Side, pipeline: u32) -> io::Result<f64> {
+/// Microseconds for each of about `locks` locks, when each connection takes and then releases `pipeline` locks at a time.
+pub(super) fn cpu_us(sides: &Sides, side: Side, pipeline: u32, locks: u32) -> io::Result<f64> {
     let mut streams =
         (0..CONNECTIONS).map(|_| TcpStream::connect(sides.address(side))).collect::<io::Result<Vec<_>>>()?;
     let mut loaded = [0; b"$40\r\n\r\n".len() + 40];
@@ -28,7 +29,7 @@ pub(super) fn cpu_us(sides: &Sides, side: Side, pipeline: u32) -> io::Result<f64
         step(&|key| request(&["set", key, TOKEN, "nx", "px", "30000"]), "+OK\r\n"),
         step(&|key| request(&["evalsha", &digest, "1", key, TOKEN]), ":1\r\n"),
     ];
-    let rounds = if pipeline == 1 { 1_000 } else { 250 };
+    let rounds = locks.div_ceil(CONNECTIONS * pipeline);
     let before = process_cpu(sides.process(side))?;
     for (requests, wanted) in (0..rounds).flat_map(|_| &steps) {
         for (stream, request) in streams.iter_mut().zip(requests) {
@@ -38,16 +39,12 @@ pub(super) fn cpu_us(sides: &Sides, side: Side, pipeline: u32) -> io::Result<f64
         for stream in &mut streams {
             stream.read_exact(&mut replies)?;
             if replies != wanted.as_bytes() {
-                return Err(io::Error::other(format!(
-                    "{} replied {:?}",
-                    side.name(),
-                    String::from_utf8_lossy(&replies)
-                )));
+                return Err(io::Error::other(format!("{side:?} replied {:?}", String::from_utf8_lossy(&replies))));
             }
         }
     }
     let cpu = process_cpu(sides.process(side))?.saturating_sub(before);
-    Ok(cpu.as_secs_f64() * 1e6 / f64::from(rounds * CONNECTIONS * pipeline))
+    Ok(micros_each(cpu, u64::from(rounds * CONNECTIONS * pipeline)))
 }
 
 pub(super) fn request(words: &[&str]) -> String {

@@ -1,35 +1,34 @@
 //! The resident memory of the embedded cache beside that of Valkey, after values of changing sizes were stored and mostly deleted.
 
+use super::EMBEDDED;
 use super::locks::request;
 use super::sides::{Side, Sides};
-use crate::process::process_peak_memory_kib;
-use crate::report::Report;
+use crate::harness::process::process_peak_memory_mib;
+use crate::harness::{OURS, Run};
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
-use std::path::Path;
 
 /// Each size is written until it has this many bytes. Nine of its ten keys are then deleted.
 const ROUND_BYTES: usize = 250_000_000;
 const SIZES: [usize; 4] = [2_000, 3_000, 4_000, 5_000];
 const PIPELINE: usize = 500;
 
-/// The peak of the embedded cache over that of Valkey. Both may keep 410 MiB of keys.
-pub(super) fn peak_ratio(dir: &Path, report: &mut Report) -> io::Result<f64> {
-    let mut peak_mib = |side: Side| -> io::Result<f64> {
-        let sides = Sides::start(dir, &[side])?;
+/// Both sides may keep 410 MiB of keys.
+pub(super) fn measure(run: &mut Run) -> io::Result<()> {
+    for (name, side) in [(OURS, Side::LimitedEmbedded), ("Valkey", Side::Valkey)] {
+        let sides = Sides::start(run.dir(), &[side])?;
         let mut stream = TcpStream::connect(sides.address(side))?;
         for size in SIZES {
             let value = "x".repeat(size);
-            let keys = 0..ROUND_BYTES / size;
+            let keys = 0..run.size(ROUND_BYTES) / size;
             send(&mut stream, keys.clone().map(|key| request(&["set", &format!("{size}:{key}"), &value])), "+OK\r\n")?;
             let deletes = keys.filter(|key| key % 10 != 0).map(|key| request(&["del", &format!("{size}:{key}")]));
             send(&mut stream, deletes, ":1\r\n")?;
         }
-        let peak = process_peak_memory_kib(sides.process(side))? as f64 / 1024.0;
-        report.line(&format!("values of changing sizes, {:<16} at most {peak:.0} MiB resident", side.name()));
-        Ok(peak)
-    };
-    Ok(peak_mib(Side::LimitedEmbedded)? / peak_mib(Side::Valkey)?)
+        let peak = process_peak_memory_mib(sides.process(side))?;
+        run.table(EMBEDDED).add("peak memory with values of changing sizes, MiB", name, peak);
+    }
+    Ok(())
 }
 
 fn send(stream: &mut TcpStream, mut requests: impl Iterator<Item = String>, reply: &str) -> io::Result<()> {

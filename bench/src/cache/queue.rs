@@ -4,38 +4,31 @@
 //! threads counts, with that of their syncs. Neither side rewrites its log during the rounds.
 
 use super::sides::{Side, Sides};
-use super::{VALUE, benchmark};
-use crate::process::process_cpu;
-use crate::report::Report;
-use crate::stats::median;
+use super::{EMBEDDED, REDIS, VALUE, benchmark, load};
+use crate::harness::{OURS, Run};
 use std::io;
-use std::path::Path;
+use std::time::Duration;
 
-const SIDES: [Side; 2] = [Side::DurableDirect, Side::DurableEmbedded];
+const SIDES: [(&str, Side); 2] = [(OURS, Side::DurableEmbedded), (REDIS, Side::DurableDirect)];
 const JOBS: u32 = 1_000_000;
-const ROUNDS: usize = 5;
+const ROUNDS: u32 = 5;
 const REQUESTS: u32 = 40_000;
+const PUSH: &[&str] = &["LPUSH", "jobs", VALUE];
+const POP: &[&str] = &["RPOP", "jobs"];
 
-/// Returns the ratio of our processor time to that of `redis-server`.
-pub(super) fn cpu_ratio(dir: &Path, report: &mut Report) -> io::Result<f64> {
-    let sides = Sides::start(dir, &SIDES)?;
-    for side in SIDES {
-        benchmark(sides.address(side), 100, JOBS, &["LPUSH", "jobs", VALUE])?;
+pub(super) fn measure(run: &mut Run) -> io::Result<()> {
+    let sides = Sides::start(run.dir(), &SIDES.map(|(_, side)| side))?;
+    for (_, side) in SIDES {
+        benchmark(sides.address(side), 100, run.size(JOBS), PUSH)?;
     }
     // The cache rewrites its log once after that.
-    std::thread::sleep(std::time::Duration::from_secs(8));
-    let mut all = [Vec::new(), Vec::new()];
-    for round in 1..=ROUNDS {
-        for (side, all) in SIDES.into_iter().zip(&mut all) {
-            let before = process_cpu(sides.process(side))?;
-            let rate = benchmark(sides.address(side), 1, REQUESTS, &["LPUSH", "jobs", VALUE])?;
-            benchmark(sides.address(side), 1, REQUESTS, &["RPOP", "jobs"])?;
-            let cpu = process_cpu(sides.process(side))?.saturating_sub(before);
-            let cpu_us = cpu.as_secs_f64() * 1e6 / f64::from(REQUESTS * 2);
-            let name = side.name();
-            report.line(&format!("round {round}, {name:<22} {rate:>9.0} jobs/s, {cpu_us:.2} us of its CPU a change"));
-            all.push(cpu_us);
+    std::thread::sleep(run.duration(Duration::from_secs(8)));
+    for _ in 0..run.rounds(ROUNDS) {
+        for (name, side) in SIDES {
+            let measured = load(&sides, side, 1, run.size(REQUESTS), &[PUSH, POP])?;
+            run.table(EMBEDDED).add("durable list, CPU µs per change", name, measured.cpu_us);
+            run.table(EMBEDDED).add("durable list, changes/s", name, measured.requests_per_second);
         }
     }
-    Ok(median(&all[1]) / median(&all[0]))
+    Ok(())
 }

@@ -1,12 +1,11 @@
 //! The servers that are compared, each with a process and a port of its own.
 
-use std::fs::{self, File};
-use std::io;
-use std::net::{SocketAddr, TcpStream};
+use crate::harness::server::{Readiness, Server, service_command};
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
-use testkit::outrigger_process::binary_path;
+use std::process::Command;
+use std::{fs, io};
 use testkit::reserve_address;
 
 /// Who answers.
@@ -32,41 +31,14 @@ pub(super) enum Side {
     LimitedEmbedded,
 }
 
-impl Side {
-    /// Those that keep nothing on disk.
-    pub(super) const ALL: [Side; 5] = [Side::Direct, Side::Proxy, Side::Nutcracker, Side::Embedded, Side::Near];
-
-    pub(super) fn name(self) -> &'static str {
-        match self {
-            Side::Direct => "redis-server",
-            Side::Proxy => "through us",
-            Side::Nutcracker => "nutcracker",
-            Side::Embedded | Side::LimitedEmbedded => "embedded cache",
-            Side::Valkey => "valkey-server",
-            Side::Near => "near cache",
-            Side::DurableDirect => "redis-server, synced",
-            Side::DurableEmbedded => "durable embedded cache",
-        }
-    }
-}
-
-/// A process that ends with the measurement.
-struct RunningProcess(Child);
-
-impl Drop for RunningProcess {
-    fn drop(&mut self) {
-        basics::ignore_error(self.0.kill(), "it has ended already");
-        basics::ignore_error(self.0.wait(), "it has been waited for already");
-    }
-}
-
-/// All of them.
-pub(super) struct Sides(Vec<(Side, SocketAddr, RunningProcess)>);
+/// The running servers.
+pub(super) struct Sides(BTreeMap<Side, Server>);
 
 impl Sides {
+    /// Starts the servers in this order. A proxy needs [`Side::Direct`] before it.
     pub(super) fn start(dir: &Path, wanted: &[Side]) -> io::Result<Sides> {
         let server = reserve_address()?;
-        let mut sides = Vec::new();
+        let mut sides = BTreeMap::new();
         for &side in wanted {
             let address = if side == Side::Direct { server } else { reserve_address()? };
             let folder = dir.join(format!("{side:?}"));
@@ -98,25 +70,17 @@ impl Sides {
                     outrigger(&folder, side, address, server)?
                 }
             };
-            let log = File::create(folder.join("log"))?;
-            command.current_dir(&folder).stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
-            let running = RunningProcess(command.spawn()?);
-            wait_for(address, &folder)?;
-            sides.push((side, address, running));
+            sides.insert(side, Server::start(&mut command, &folder, address, Readiness::Listening)?);
         }
         Ok(Sides(sides))
     }
 
-    fn get(&self, side: Side) -> Option<&(Side, SocketAddr, RunningProcess)> {
-        self.0.iter().find(|(other, ..)| *other == side)
-    }
-
     pub(super) fn address(&self, side: Side) -> SocketAddr {
-        self.get(side).map_or_else(|| SocketAddr::from(([127, 0, 0, 1], 0)), |(_, address, _)| *address)
+        self.0[&side].address
     }
 
     pub(super) fn process(&self, side: Side) -> u32 {
-        self.get(side).map_or(0, |(_, _, running)| running.0.id())
+        self.0[&side].id()
     }
 }
 
@@ -129,7 +93,7 @@ fn nutcracker(folder: &Path, address: SocketAddr, server: SocketAddr) -> io::Res
     let mut command = Command::new("nutcracker");
     // Its default log is in /var/log, which only an installed package can write.
     command.args(["--output", "/dev/stderr"]);
-    command.args(["-c", "nutcracker.yml", "-s", &stats]);
+    command.args(["-c", "nutcracker.yml", "--stats-addr", "127.0.0.1", "--stats-port", &stats]);
     Ok(command)
 }
 
@@ -144,23 +108,6 @@ fn outrigger(folder: &Path, side: Side, address: SocketAddr, server: SocketAddr)
         Side::LimitedEmbedded => "  memory: 410MiB\nmemory: { budget: 820MiB }\n".to_owned(),
         Side::Direct | Side::DurableDirect | Side::Valkey | Side::Nutcracker | Side::Embedded => String::new(),
     };
-    let settings = format!(
-        "data_dir: data\ncache:\n  resp: {{ listen: \"{address}\" }}\n  http: {{ listen: \"{http}\" }}\n{more}"
-    );
-    fs::write(folder.join("outrigger.yaml"), settings)?;
-    let mut command = Command::new(binary_path());
-    command.args(["cache-proxy", "--config", "outrigger.yaml"]);
-    Ok(command)
-}
-
-fn wait_for(address: SocketAddr, folder: &Path) -> io::Result<()> {
-    let begun = Instant::now();
-    while TcpStream::connect(address).is_err() {
-        if begun.elapsed() > Duration::from_secs(20) {
-            let printed = fs::read_to_string(folder.join("log")).unwrap_or_default();
-            return Err(io::Error::other(format!("{} does not start:\n{printed}", folder.display())));
-        }
-        std::thread::sleep(Duration::from_millis(10));
-    }
-    Ok(())
+    let config = format!("cache:\n  resp: {{ listen: \"{address}\" }}\n  http: {{ listen: \"{http}\" }}\n{more}");
+    service_command("cache-proxy", &config, folder)
 }

@@ -1,66 +1,70 @@
 //! The processor time of queries on both sides, beside that of one hand-written SQL statement for the same result.
 
-use super::{ClickHouseSettings, Run, Servers};
-use crate::bucket::wait_count;
-use crate::day::{QueryClient, now};
-use crate::stats::median;
+use super::{Servers, wait_count};
+use crate::harness::client::QueryClient;
+use crate::harness::load::{JSON, OTLP_LOGS, Route, Sender};
+use crate::harness::time::now;
+use crate::harness::{OURS, Run};
 use serde_json::{Value, json};
 use std::io;
-use testkit::DEADLINE;
-use testkit::http_client::{HttpConnection, percent_encoded};
+use testkit::http_client::percent_encoded;
 use testkit::outrigger_process::OutriggerProcess;
 use xxhash_rust::xxh3::xxh3_64;
 
 const RECORDS: u64 = 1_000_000;
 const RECORDS_PER_REQUEST: u64 = 5_000;
-const ROUNDS: usize = 3;
-const RATIO_GOAL: f64 = 2.0;
-/// The name of a figure, a query, and SQL for the view `otel_logs`. The first number of both results must agree.
+const ROUNDS: u32 = 3;
+/// The label of a row, a query, and SQL for the view `otel_logs`. The first number of both results must agree.
 const QUERIES: [[&str; 4]; 10] = [
-    ["regex_ratio", r"/took \d+ms/ | stats count()", "count()", r"AND match(Body, 'took \\d+ms')"],
-    ["json_filter_ratio", "body.status=418 | stats count()", "count()", "AND JSONExtractInt(Body, 'status') = 418"],
+    ["regular expression", r"/took \d+ms/ | stats count()", "count()", r"AND match(Body, 'took \\d+ms')"],
     [
-        "json_top_ratio",
+        "filter on a JSON field",
+        "body.status=418 | stats count()",
+        "count()",
+        "AND JSONExtractInt(Body, 'status') = 418",
+    ],
+    [
+        "top of a JSON field",
         "* | top 9 by body.status",
         "JSONExtractInt(Body, 'status') AS status, count()",
         "GROUP BY status ORDER BY 2 DESC",
     ],
-    ["json_average_ratio", "* | stats avg(body.http.took)", "avg(JSONExtractFloat(Body, 'http', 'took'))", ""],
-    ["attribute_sum_ratio", "* | stats sum(bytes)", "sum(toInt64OrNull(LogAttributes['bytes']))", ""],
-    ["attribute_p95_ratio", "* | stats p95(bytes)", "quantileExact(0.95)(toInt64OrNull(LogAttributes['bytes']))", ""],
+    ["average of a JSON field", "* | stats avg(body.http.took)", "avg(JSONExtractFloat(Body, 'http', 'took'))", ""],
+    ["sum of an attribute", "* | stats sum(bytes)", "sum(toInt64OrNull(LogAttributes['bytes']))", ""],
+    ["p95 of an attribute", "* | stats p95(bytes)", "quantileExact(0.95)(toInt64OrNull(LogAttributes['bytes']))", ""],
     [
-        "json_list_ratio",
+        "filter on a list",
         "body.items.count>3 | stats count()",
         "count()",
         "AND arrayExists(item -> JSONExtractInt(item, 'count') > 3, JSONExtractArrayRaw(Body, 'items'))",
     ],
     [
-        "message_ratio",
+        "filter on the message",
         "message:/^query/ | stats count()",
         "count()",
         "AND match(JSONExtractString(Body, 'msg'), '^query')",
     ],
     [
-        "parse_json_ratio",
+        "parse json",
         "* | parse json | where status>=400 | stats avg(http.took)",
         "avg(JSONExtractFloat(Body, 'http', 'took'))",
         "AND JSONExtractInt(Body, 'status') >= 400",
     ],
     [
-        "parse_regex_ratio",
+        "parse regex",
         r"* | parse regex /took (?P<took>\d+)ms/ | stats sum(took)",
         r"sum(toInt64OrNull(extract(Body, 'took (\\d+)ms')))",
         "",
     ],
 ];
 
-pub(super) fn run(run: &mut Run, settings: &ClickHouseSettings) -> io::Result<()> {
-    let servers = Servers::start(1)?;
+pub(super) fn measure(run: &mut Run) -> io::Result<()> {
+    let records = run.size(RECORDS);
+    let servers = Servers::start(1, run)?;
     let collector = servers.collector(0)?;
-    send_records(&collector)?;
-    wait_count(&collector, RECORDS)?;
+    send_records(&collector, records)?;
+    wait_count(&collector, records)?;
     servers.settle()?;
-    let mut sql_seconds = Vec::new();
     for [name, query, selected, clauses] in QUERIES {
         let sql = format!("SELECT {selected} FROM outrigger.otel_logs WHERE Tenant = 'default' {clauses}");
         let node = &servers.clickhouse.nodes[0];
@@ -69,22 +73,10 @@ pub(super) fn run(run: &mut Run, settings: &ClickHouseSettings) -> io::Result<()
         if !found.zip(wanted).is_some_and(|(found, wanted)| (found / wanted - 1.0).abs() < 0.01) {
             return Err(io::Error::other(format!("{query} gives {found:?}, but its SQL {wanted:?}")));
         }
-        let mut ours = Vec::new();
-        let mut theirs = Vec::new();
-        for _ in 0..ROUNDS {
-            ours.push(servers.cpu_seconds(&collector, || ask(&collector, query).map(drop))?);
-            theirs.push(servers.cpu_seconds(&collector, || node.sql(&sql).map(drop))?);
-        }
-        run.report.line(&format!("{query}: {:.2} s, its SQL {:.2} s", median(&ours), median(&theirs)));
-        run.put(name, median(&ours) / median(&theirs), RATIO_GOAL);
-        sql_seconds.push(median(&theirs));
-    }
-    if let Some(binary) = &settings.baseline {
-        collector.terminate(crate::day::TIMEOUT).map_err(io::Error::other)?;
-        let earlier = servers.collector_from(Some(binary), 1, "")?;
-        for ([name, query, ..], theirs) in QUERIES.into_iter().zip(sql_seconds) {
-            let seconds = servers.cpu_seconds(&earlier, || ask(&earlier, query).map(drop))?;
-            run.report.line(&format!("{name} of the earlier build: {:.1}", seconds / theirs));
+        for _ in 0..run.rounds(ROUNDS) {
+            let table = run.table("queries, CPU s");
+            table.add(name, OURS, servers.cpu_seconds(&collector, || ask(&collector, query).map(drop))?);
+            table.add(name, "SQL", servers.cpu_seconds(&collector, || node.sql(&sql).map(drop))?);
         }
     }
     Ok(())
@@ -92,24 +84,20 @@ pub(super) fn run(run: &mut Run, settings: &ClickHouseSettings) -> io::Result<()
 
 fn ask(collector: &OutriggerProcess, query: &str) -> io::Result<Value> {
     let target = format!("/api/v1/logs/query?since=1d&q={}", percent_encoded(query));
-    Ok(QueryClient::connect(collector.web)?.ask(query, &target)?.1)
+    QueryClient::connect(collector.web)?.ask(query, &target)
 }
 
-fn send_records(collector: &OutriggerProcess) -> io::Result<()> {
+fn send_records(collector: &OutriggerProcess, count: u64) -> io::Result<()> {
     // The watcher of incidents does not read this far back.
     let first = now().0.unsigned_abs() - 6 * 3_600_000_000_000;
-    let mut connection = HttpConnection::connect(collector.otlp_http, DEADLINE)?;
-    for request in 0..RECORDS / RECORDS_PER_REQUEST {
+    let mut sender = Sender::connect(collector.otlp_http)?;
+    for request in 0..count / RECORDS_PER_REQUEST {
         let numbers = request * RECORDS_PER_REQUEST..(request + 1) * RECORDS_PER_REQUEST;
         let records = Vec::from_iter(numbers.map(|number| record(number, first + number * 1_000_000))).join(",");
         let resource = json!({ "attributes": [{ "key": "service.name", "value": { "stringValue": format!("s{}", request % 20) } }] });
         let body =
             format!(r#"{{"resourceLogs":[{{"resource":{resource},"scopeLogs":[{{"logRecords":[{records}]}}]}}]}}"#);
-        let response =
-            connection.request("POST", "/v1/logs", &[("content-type", "application/json")], body.as_bytes())?;
-        if response.status != 200 {
-            return Err(io::Error::other(format!("records were refused: {}", response.text())));
-        }
+        sender.send(Route { headers: JSON, ..OTLP_LOGS }, body.as_bytes())?;
     }
     Ok(())
 }

@@ -1,63 +1,64 @@
 //! How soon a collector sees the records of another, and what its queries take from three shards.
 
-use super::{ClickHouseSettings, Run, Servers};
-use crate::bucket::{count, wait_count, wait_until};
-use crate::day::{QueryClient, now};
-use crate::first_page::{FleetPageSettings, check_findings, page_subjects, send_hour};
-use crate::load::{Bodies, OverHttp, Target};
-use crate::pages::{Browser, Page, pages};
-use crate::stats::{millis, p50, p99};
+use super::{Servers, count, wait_count};
+use crate::fleet::{FleetPageSettings, check_findings, page_subjects, send_hour};
+use crate::harness::client::QueryClient;
+use crate::harness::load::{OTLP_LOGS, Sender};
+use crate::harness::pages::{Browser, Page, pages};
+use crate::harness::stats::{millis, p50, p99};
+use crate::harness::time::now;
+use crate::harness::waiting::{Polling, TIMEOUT};
+use crate::harness::{OURS, Run};
 use model::TimeRange;
 use serde_json::Value;
 use std::io;
-use std::path::Path;
 use std::thread;
 use std::time::{Duration, Instant};
+use testkit::log_load::LogLoad;
 use testkit::outrigger_process::OutriggerProcess;
 
-const SEEN_GOAL_MS: f64 = 2_000.0;
-const FETCHED_GOAL_PERCENT: f64 = 1.0;
-const BUSIEST_GOAL_PERCENT: f64 = 45.0;
 const REQUESTS: usize = 400;
 const RECORDS_PER_REQUEST: u64 = 100;
 /// It shares no rhythm with the intervals of writing and of reading the commits.
 const INTERVAL: Duration = Duration::from_millis(47);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-const FIRST_PAGE_CPU_GOAL: f64 = 0.05;
-const GROWTH_GOAL: f64 = 1.3;
-const ROLLUP_CPU_GOAL: f64 = 1.25;
-const IDLE_STATEMENTS_GOAL: f64 = 60.0;
 /// After its start, a collector joins the shared documents and stores its first logs.
 const IDLE_SETTLE: Duration = Duration::from_secs(45);
 const QUERY_LOG: &str = "<query_log><database>system</database><table>query_log</table></query_log>";
+const SHARDS: &str = "three shards";
+/// The columns of the two sizes of `page`.
+const WHOLE: &str = "all spans";
+const QUARTER: &str = "a quarter";
 
-/// From the yes of one collector until the other has counted the request.
+/// From the acknowledgement of one collector until the other has counted the request.
 pub(super) fn seen(run: &mut Run) -> io::Result<()> {
-    let servers = Servers::start(3)?;
+    let servers = Servers::start(3, run)?;
     let a = servers.collector(0)?;
     let b = servers.collector(1)?;
-    let bodies = Bodies::make(RECORDS_PER_REQUEST, now());
-    let mut sender = OverHttp::connect(a.otlp_http)?;
-    let send = |number| {
+    let request_count = run.size(REQUESTS);
+    let mut load = LogLoad::new("bench", 1, now());
+    let bodies: Vec<Vec<u8>> = (0..request_count).map(|_| load.request(RECORDS_PER_REQUEST).body).collect();
+    let mut sender = Sender::connect(a.otlp_http)?;
+    let send = |body: &Vec<u8>| {
         thread::sleep(INTERVAL);
-        sender.send(&bodies.get(number)).map(|()| Instant::now())
+        sender.send(OTLP_LOGS, body).map(|()| Instant::now())
     };
     // One sender keeps the requests in order, so a count says which of them are found.
     let mut found = Vec::new();
     let check = || {
-        let requests = usize::try_from(count(&b)?.0 / RECORDS_PER_REQUEST).unwrap_or(REQUESTS);
-        found.resize(requests.clamp(found.len(), REQUESTS), Instant::now());
-        Ok(found.len() == REQUESTS)
+        let requests = usize::try_from(count(&b)?.0 / RECORDS_PER_REQUEST).unwrap_or(request_count);
+        found.resize(requests.clamp(found.len(), request_count), Instant::now());
+        Ok(found.len() == request_count)
     };
     let acknowledged = thread::scope(|scope| {
-        let sending = scope.spawn(|| (0..REQUESTS).map(send).collect::<io::Result<Vec<Instant>>>());
-        let looked = wait_until("all requests are found", POLL_INTERVAL, check);
-        sending.join().expect("the sender does not panic").and_then(|times| looked.map(|_| times))
+        let sending = scope.spawn(|| bodies.iter().map(send).collect::<io::Result<Vec<Instant>>>());
+        let looked = Polling::every(POLL_INTERVAL).until("all requests to be found", check);
+        sending.join().expect("the sender does not panic").and_then(|times| looked.map(|()| times))
     })?;
-    wait_count(&b, REQUESTS as u64 * RECORDS_PER_REQUEST)?;
+    wait_count(&b, request_count as u64 * RECORDS_PER_REQUEST)?;
     let delays: Vec<Duration> = found.iter().zip(acknowledged).map(|(found, yes)| found.duration_since(yes)).collect();
-    run.report.line(&format!("seen: {REQUESTS} requests, p50 {:.0} ms", millis(p50(&delays))));
-    run.put("seen_by_another_ms_p99", millis(p99(&delays)), SEEN_GOAL_MS);
+    run.table(SHARDS).add("visible on another collector, p50 ms", OURS, millis(p50(&delays)));
+    run.table(SHARDS).add("visible on another collector, p99 ms", OURS, millis(p99(&delays)));
     Ok(())
 }
 
@@ -66,107 +67,88 @@ struct StoredHour<F> {
     servers: Servers,
     hour: TimeRange,
     check_graph: F,
-    /// The CPU time of ClickHouse for inserts and rollups, over that for the inserts.
-    rollup_cpu_ratio: f64,
+    /// The CPU time of ClickHouse for the inserts, and for the rollups.
+    inserts: Duration,
+    rollups: Duration,
 }
 
-fn store_hour(run: &mut Run, spans: u64) -> io::Result<StoredHour<impl Fn(&Value) -> io::Result<()> + use<>>> {
-    let mut servers = Servers::start(3)?;
+fn store_hour(run: &Run, spans: u64) -> io::Result<StoredHour<impl Fn(&Value) -> io::Result<()> + use<>>> {
+    let mut servers = Servers::start(3, run)?;
     servers.clickhouse.nodes[0].restart_with(QUERY_LOG)?;
-    let settings = FleetPageSettings { spans, logs: spans * 2 / 5, has_sidecars: false, before: None, keep: None };
-    let writer = servers.collector_from(None, 0, "rollup_threshold: 1000000000000")?;
+    let settings = FleetPageSettings { spans, logs: spans * 2 / 5, has_sidecars: false, before: None }.sized_for(run);
+    let writer = servers.collector_with(0, "rollup_threshold: 1000000000000")?;
     let started: Duration = servers.cpu()?.iter().sum();
     let (hour, check_graph) = send_hour(&settings, &writer)?;
     let sent = now();
     let is_stored = || {
-        let listed = QueryClient::connect(writer.web)?.ask("collectors", "/api/v1/collectors")?.1;
+        let listed = QueryClient::connect(writer.web)?.ask("collectors", "/api/v1/collectors")?;
         Ok(listed["collectors"][0]["stored_until"].as_str().is_some_and(|time| *time > *sent.to_string()))
     };
-    wait_until("ClickHouse has the hour", Duration::from_secs(1), is_stored)?;
-    writer.terminate(crate::day::TIMEOUT).map_err(io::Error::other)?;
+    Polling::every(Duration::from_secs(1)).until("ClickHouse to have the hour", is_stored)?;
+    writer.terminate(TIMEOUT).map_err(io::Error::other)?;
     servers.settle()?;
 
     let inserted: Duration = servers.cpu()?.iter().sum();
-    let builder = servers.collector_from(None, 1, "rollup_threshold: 1")?;
+    let builder = servers.collector_with(1, "rollup_threshold: 1")?;
     let pending = "SELECT count() FROM outrigger.arrivals WHERE tenant = 'default' AND (signal, minute) GLOBAL NOT IN \
         (SELECT signal, arrayJoin(range(day * 1440, until)) FROM outrigger.rollup_days WHERE tenant = 'default')";
-    wait_until("the hour is rolled up", Duration::from_secs(2), || Ok(servers.number(pending)? == 0.0))?;
-    builder.terminate(crate::day::TIMEOUT).map_err(io::Error::other)?;
+    Polling::every(Duration::from_secs(2)).until("the rollups of the hour", || Ok(servers.number(pending)? == 0.0))?;
+    builder.terminate(TIMEOUT).map_err(io::Error::other)?;
     servers.settle()?;
     let inserts = inserted - started;
     let rollups = servers.cpu()?.iter().sum::<Duration>() - inserted;
-    run.report.line(&format!(
-        "{spans} spans an hour: ClickHouse took {inserts:.0?} for inserts, and {rollups:.0?} for rollups"
-    ));
-    Ok(StoredHour { servers, hour, check_graph, rollup_cpu_ratio: (inserts + rollups).div_duration_f64(inserts) })
-}
-
-/// The CPU time of the first page at a new collector.
-fn first_page_cpu(run: &mut Run, servers: &Servers, binary: Option<&Path>, hour: TimeRange) -> io::Result<f64> {
-    let reader = servers.collector_from(binary, 3, "")?;
-    let costs = visit_pages(run, servers, &reader, &pages(&page_subjects(String::new()))[..1], hour)?;
-    Ok(costs[0].cpu_seconds)
+    Ok(StoredHour { servers, hour, check_graph, inserts, rollups })
 }
 
 /// A further collector asks, so that nothing is in its memory. It uses the server that has the log.
-pub(super) fn page(run: &mut Run, settings: &ClickHouseSettings) -> io::Result<()> {
-    let quarter = store_hour(run, settings.spans / 4)?;
-    let quarter_cpu = first_page_cpu(run, &quarter.servers, None, quarter.hour)?;
-    drop(quarter);
-    let StoredHour { servers, hour, check_graph, rollup_cpu_ratio } = store_hour(run, settings.spans)?;
-    run.put("inserts_with_rollups_cpu_ratio", rollup_cpu_ratio, ROLLUP_CPU_GOAL);
-    let range = format!("start={}&end={}", hour.start, hour.end);
-    let trace_id = servers.clickhouse.nodes[0].sql("SELECT TraceId FROM outrigger.otel_traces LIMIT 1")?;
-    let reader = servers.collector(6)?;
-    let costs = visit_pages(run, &servers, &reader, &pages(&page_subjects(trace_id)), hour)?;
-    run.put("first_page_cpu_growth", costs[0].cpu_seconds / quarter_cpu, GROWTH_GOAL);
-    let fetched = costs.iter().map(|cost| cost.rows).fold(0.0, f64::max);
-    let ask = |path: &str, query: &str| {
+pub(super) fn page(run: &mut Run, spans: u64) -> io::Result<()> {
+    for (side, spans) in [(WHOLE, spans), (QUARTER, spans / 4)] {
+        let StoredHour { servers, hour, check_graph, inserts, rollups } = store_hour(run, spans)?;
+        let stored =
+            servers.number("SELECT (SELECT count() FROM outrigger.spans) + (SELECT count() FROM outrigger.logs)")?;
+        let bytes = "SELECT sum(bytes_on_disk) / sum(rows) FROM system.parts WHERE active AND table = 'spans_local'";
+        let table = run.table("an hour on three shards");
+        table.add("stored spans and log records", side, stored);
+        table.add("bytes per span", side, servers.number(bytes)?);
+        table.add("inserts, CPU s", side, inserts.as_secs_f64());
+        table.add("rollups, CPU s", side, rollups.as_secs_f64());
+
+        let trace_id = servers.clickhouse.nodes[0].sql("SELECT TraceId FROM outrigger.otel_traces LIMIT 1")?;
+        let all = pages(&page_subjects(trace_id));
+        let reader = servers.collector(6)?;
+        if side == QUARTER {
+            visit_pages(run, side, &servers, &reader, &all[..1], hour)?;
+            continue;
+        }
+        visit_pages(run, side, &servers, &reader, &all, hour)?;
+        let range = format!("start={}&end={}", hour.start, hour.end);
+        let mut client = QueryClient::connect(reader.web)?;
+        check_findings(&client.ask("findings", &format!("/api/v1/findings?{range}"))?)?;
+        check_graph(&client.ask("the graph", &format!("/api/v1/services/graph?{range}"))?)?;
+
+        // No index helps with a part of a word.
         let before = servers.cpu()?;
-        let (took, response) =
-            QueryClient::connect(reader.web)?.ask(path, &format!("/api/v1/{path}?{range}&explain=true{query}"))?;
-        let cpu = servers.cpu()?.into_iter().zip(before).map(|(after, before)| after.saturating_sub(before));
-        io::Result::Ok((took, response, Vec::from_iter(cpu)))
-    };
-    check_findings(&ask("findings", "")?.1)?;
-    check_graph(&ask("services/graph", "")?.1)?;
-    let stored =
-        servers.number("SELECT (SELECT count() FROM outrigger.spans) + (SELECT count() FROM outrigger.logs)")?;
-    let bytes = "SELECT sum(bytes_on_disk) / sum(rows) FROM system.parts WHERE active AND table = 'spans_local'";
-    run.report.line(&format!(
-        "page: {stored} spans and log records are stored; a span takes {:.0} bytes",
-        servers.number(bytes)?
-    ));
-    run.put("page_fetches_percent_of_rows", 100.0 * fetched / stored, FETCHED_GOAL_PERCENT);
-
-    // No index helps with a part of a word.
-    let (took, _, cpu) = ask("spans/search", "&q=*unheardof*")?;
-    run.report.line(&format!("scan: {took:.1?}; the shards took {cpu:.1?}"));
-    let busiest = cpu.iter().max().copied().unwrap_or_default().div_duration_f64(cpu.iter().sum());
-    run.put("busiest_shard_percent", 100.0 * busiest, BUSIEST_GOAL_PERCENT);
-
-    idle_minute(run, &servers, &reader)?;
-    reader.terminate(crate::day::TIMEOUT).map_err(io::Error::other)?;
-    if let Some(baseline) = &settings.baseline {
-        run.report.line("the earlier build");
-        let earlier = first_page_cpu(run, &servers, Some(baseline), hour)?;
-        run.put("first_page_cpu_ratio", costs[0].cpu_seconds / earlier, FIRST_PAGE_CPU_GOAL);
+        client.ask("a scan", &format!("/api/v1/spans/search?{range}&q=*unheardof*"))?;
+        let cpu = Vec::from_iter(servers.cpu()?.into_iter().zip(before).map(|(after, before)| after - before));
+        let busiest = cpu.iter().max().copied().unwrap_or_default().div_duration_f64(cpu.iter().sum());
+        run.table(SHARDS).add("busiest shard of a scan, %", OURS, 100.0 * busiest);
+        idle_minute(run, "idle with data", &servers, &reader)?;
     }
     Ok(())
 }
 
 /// The same minute as at the end of [`page`], on empty tables, and with a second collector on another server.
 pub(super) fn idle(run: &mut Run) -> io::Result<()> {
-    let mut servers = Servers::start(3)?;
+    let mut servers = Servers::start(3, run)?;
     servers.clickhouse.nodes[0].restart_with(QUERY_LOG)?;
     let collector = servers.collector(0)?;
     let _other = servers.collector(1)?;
-    thread::sleep(IDLE_SETTLE);
-    idle_minute(run, &servers, &collector)
+    thread::sleep(run.duration(IDLE_SETTLE));
+    idle_minute(run, "idle", &servers, &collector)
 }
 
 /// Counts the statements that the collector of the first server sends in a minute without requests.
-fn idle_minute(run: &mut Run, servers: &Servers, collector: &OutriggerProcess) -> io::Result<()> {
+fn idle_minute(run: &mut Run, what: &str, servers: &Servers, collector: &OutriggerProcess) -> io::Result<()> {
     let node = &servers.clickhouse.nodes[0];
     let start = node.sql("SELECT now64(6)")?;
     let cpu_seconds = servers.cpu_seconds(collector, || {
@@ -181,29 +163,24 @@ fn idle_minute(run: &mut Run, servers: &Servers, collector: &OutriggerProcess) -
     let kinds =
         format!("SELECT count(), query_kind, arrayStringConcat(tables, ' ') {statements} GROUP BY ALL ORDER BY 1 DESC");
     for line in node.sql(&kinds)?.lines() {
-        run.report.line(&format!("  {}", line.replace("outrigger.", "")));
+        run.note(&format!("  {}", line.replace("outrigger.", "")));
     }
-    run.report.line(&format!("idle: the servers and the collector took {cpu_seconds:.1} s in a minute"));
-    run.put("idle_statements_a_minute", servers.number(&format!("SELECT count() {statements}"))?, IDLE_STATEMENTS_GOAL);
+    let table = run.table(SHARDS);
+    table.add(&format!("{what}, CPU s a minute"), OURS, cpu_seconds);
+    table.add(&format!("{what}, statements a minute"), OURS, servers.number(&format!("SELECT count() {statements}"))?);
     Ok(())
-}
-
-struct PageCost {
-    rows: f64,
-    /// Of the servers and the collector.
-    cpu_seconds: f64,
 }
 
 /// Opens each page. Its cost includes what the collector reads in the background meanwhile.
 fn visit_pages(
     run: &mut Run,
+    side: &str,
     servers: &Servers,
     reader: &OutriggerProcess,
     all: &[Page],
     hour: TimeRange,
-) -> io::Result<Vec<PageCost>> {
+) -> io::Result<()> {
     let mut browser = Browser::start()?;
-    let mut costs = Vec::new();
     for page in all {
         let before = fetched_rows(servers)?;
         let cpu_seconds = servers.cpu_seconds(reader, || {
@@ -213,16 +190,16 @@ fn visit_pages(
             }
             for request in requests {
                 if let Some(problem) = request.problem {
-                    run.report.line(&format!("  incomplete: {} {problem}", request.target));
+                    run.note(&format!("  incomplete: {} {problem}", request.target));
                 }
             }
             Ok(())
         })?;
         let rows = fetched_rows(servers)? - before;
-        run.report.line(&format!("{:<36} {rows:>9} rows {cpu_seconds:>7.1} s", page.name));
-        costs.push(PageCost { rows, cpu_seconds });
+        run.table("pages, fetched rows").add(page.name, side, rows);
+        run.table("pages, CPU s of the servers and the collector").add(page.name, side, cpu_seconds);
     }
-    Ok(costs)
+    Ok(())
 }
 
 /// The rows that the first server has returned to collectors so far, by its query log.

@@ -1,10 +1,7 @@
-//! `bench metrics --scrape`: Outrigger and Prometheus discover and scrape 100 pods of 1,000 series, at the same time.
+//! `bench metrics scrape`: Outrigger and Prometheus discover and scrape 100 pods of 1,000 series, at the same time.
 //!
 //! Time runs five times as fast as in a cluster: a scrape every 3 s stands for one every 15 s. In each four scrapes, which stand for
 //! a minute, 5 % of the pods are replaced.
-//!
-//! - `scrape_cpu_ratio_prom`: our CPU time for a sample over that of Prometheus, from the start of the process;
-//! - `scrape_memory_ratio_prom`: the same for the peak of resident memory.
 //!
 //! Pages are compressed, as those of Go's exporters are. The run fails unless each side has stored the series of every pod, and has
 //! ended those of the deleted ones.
@@ -12,22 +9,21 @@
 mod cluster;
 
 use super::series::{Day, JOBS};
-use super::sides::{Side, Sides};
-use super::{MANY_SERIES, TIMEOUT};
-use crate::day::mib;
-use crate::process::{process_cpu, process_peak_memory_kib};
-use crate::report::{Report, scratch_dir};
+use super::sides::Side;
+use super::{MANY_SERIES, count};
+use crate::harness::Run;
+use crate::harness::process::{process_cpu, process_peak_memory_mib};
+use crate::harness::stats::micros_each;
+use crate::harness::waiting::{Polling, TIMEOUT};
 use cluster::Cluster;
 use codecs::inflate::Coding;
 use std::fmt::Write as _;
 use std::io;
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::sync::Arc;
 use std::thread;
-use std::time::{Duration, Instant};
-use testkit::http_client::{self, percent_encoded};
+use std::time::Duration;
+use testkit::http_client;
 
 const PODS: usize = 100;
 const PAGE_SERIES: usize = MANY_SERIES / PODS;
@@ -39,87 +35,46 @@ const INTERVAL: Duration = Duration::from_secs(3);
 const REPLACEMENT_INTERVAL: Duration = Duration::from_millis(2_400);
 const REPLACEMENTS: usize = SCRAPES * 5 / 4;
 /// The time that a side gets to begin, and to catch up with the last replacement. Prometheus updates its targets every 5 s.
-const SETTLES_WITHIN: Duration = Duration::from_secs(25);
+const SETTLING: Polling = Polling { interval: Duration::from_millis(500), timeout: Duration::from_secs(25) };
 const COMPARED: [Side; 2] = [Side::Outrigger, Side::Prometheus];
 
-/// Measures, and prints each figure once.
-pub fn run() -> io::Result<()> {
-    let dir = scratch_dir()?;
-    let mut report = Report::begin("metrics-scrape", dir.path());
-    report.line(&format!(
-        "{PODS} pods of {PAGE_SERIES} series, {SCRAPES} scrapes {INTERVAL:?} apart, {REPLACEMENTS} pods replaced"
-    ));
-    let mut sides = Sides::start(dir.path())?;
-    sides.prometheus = build_prometheus()?;
+pub(super) fn measure(run: &mut Run) -> io::Result<()> {
+    let replacements = run.size(REPLACEMENTS).max(1);
+    run.note(&format!("{PODS} pods of {PAGE_SERIES} series, scrapes {INTERVAL:?} apart, {replacements} pods replaced"));
     let pages = Arc::new(pages());
     // Each side has its own cluster, so that its pages can be counted.
-    let mut clusters = Vec::new();
+    let mut sides = Vec::new();
     for side in COMPARED {
         let cluster = Cluster::start(PODS, pages.clone())?;
-        sides.prometheus_yml = config(cluster.api_server);
-        sides.begin(side)?;
-        clusters.push(cluster);
+        let server = side.start(&run.dir().join("scrape"), &config(cluster.api_server))?;
+        if side == Side::Prometheus {
+            let version = http_client::get(server.address, "/api/v1/status/buildinfo", TIMEOUT)?.json()?;
+            run.note(&format!("Prometheus {}", version["data"]["version"].as_str().unwrap_or("of an unknown version")));
+        }
+        sides.push((side.name(), server, cluster));
     }
-    let version = http_client::get(sides.address(Side::Prometheus), "/api/v1/status/buildinfo", TIMEOUT)?.json()?;
-    report.line(&format!("Prometheus {}", version["data"]["version"].as_str().unwrap_or("of an unknown version")));
 
-    settle("the first scrapes", || Ok(clusters.iter().all(|cluster| cluster.served() >= 2 * PODS)))?;
-    for _ in 0..REPLACEMENTS {
-        for cluster in &mut clusters {
+    SETTLING.until("the first scrapes", || Ok(sides.iter().all(|(_, _, cluster)| cluster.served() >= 2 * PODS)))?;
+    for _ in 0..replacements {
+        for (_, _, cluster) in &mut sides {
             cluster.replace_pod()?;
         }
         thread::sleep(REPLACEMENT_INTERVAL);
     }
 
-    let mut figures = Vec::new();
-    for (side, cluster) in COMPARED.into_iter().zip(&clusters) {
-        let id = sides.process(side);
-        let samples = cluster.served() * PAGE_SERIES;
-        let cpu_us = process_cpu(id)?.as_secs_f64() * 1e6 / samples as f64;
-        let memory = mib(process_peak_memory_kib(id)?);
-        report.line(&format!("{}: {samples} samples, {cpu_us:.3} us CPU each, {memory:.0} MiB at most", side.name()));
-        figures.push([cpu_us, memory]);
+    for (name, server, cluster) in &sides {
+        let samples = (cluster.served() * PAGE_SERIES) as u64;
+        run.table("scraping").add("CPU µs per sample", name, micros_each(process_cpu(server.id())?, samples));
+        run.table("scraping").add("peak memory, MiB", name, process_peak_memory_mib(server.id())?);
     }
-    for (side, cluster) in COMPARED.into_iter().zip(&clusters) {
-        let address = sides.address(side);
-        settle(&format!("the series of {}", side.name()), || {
-            let current = count(address, r#"count({__name__=~"bench_.*"})"#)?;
-            let ever = count(address, "count(count_over_time(bench_metric_0[10m]))")?;
+    for (name, server, cluster) in &sides {
+        SETTLING.until(&format!("the series of {name}"), || {
+            let current = count(server.address, r#"count({__name__=~"bench_.*"})"#)?;
+            let ever = count(server.address, "count(count_over_time(bench_metric_0[10m]))")?;
             Ok(current == MANY_SERIES && ever == cluster.started_pods() * FAMILY_SERIES)
         })?;
     }
-    let ratio = |statistic: usize| format!("{:.3}", figures[0][statistic] / figures[1][statistic]);
-    report.end(&[("scrape_cpu_ratio_prom", ratio(0)), ("scrape_memory_ratio_prom", ratio(1))], 0)
-}
-
-/// Builds Prometheus 3 unless an earlier run did, and returns its program. Debian's cannot discover pods.
-fn build_prometheus() -> io::Result<PathBuf> {
-    let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let installed = repository.join("target/real-input");
-    let script = repository.join("tests/real-input/discovery/prepare.sh");
-    let status = Command::new("sh").arg(&script).env("OUTRIGGER_REAL_INPUT", &installed).status()?;
-    if !status.success() {
-        return Err(io::Error::other(format!("{} ended with {status}", script.display())));
-    }
-    Ok(installed.join("discovery/prometheus"))
-}
-
-fn settle(what: &str, mut is_done: impl FnMut() -> io::Result<bool>) -> io::Result<()> {
-    let give_up = Instant::now() + SETTLES_WITHIN;
-    while !is_done()? {
-        if Instant::now() > give_up {
-            return Err(io::Error::other(format!("waited {SETTLES_WITHIN:?} for {what}")));
-        }
-        thread::sleep(INTERVAL / 6);
-    }
     Ok(())
-}
-
-/// The result of a query that counts; 0 if it has none.
-fn count(server: SocketAddr, query: &str) -> io::Result<usize> {
-    let response = http_client::get(server, &format!("/api/v1/query?query={}", percent_encoded(query)), TIMEOUT)?;
-    let result = response.json()?;
-    Ok(result["data"]["result"][0]["value"][1].as_str().and_then(|count| count.parse().ok()).unwrap_or(0))
 }
 
 fn config(api_server: SocketAddr) -> String {

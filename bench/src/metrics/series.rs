@@ -1,5 +1,6 @@
 //! A day of series, made as it is sent.
 
+use crate::workloads::protobuf::{put_fixed64, put_nested, put_number, put_text};
 use std::f64::consts::TAU;
 
 /// How far apart samples are.
@@ -109,35 +110,20 @@ fn labels(number: usize) -> Vec<u8> {
     ];
     let mut bytes = Vec::new();
     for (name, value) in pairs {
-        let mut label = Vec::new();
-        push_bytes(&mut label, 1, name.as_bytes());
-        push_bytes(&mut label, 2, value.as_bytes());
-        push_bytes(&mut bytes, 1, &label);
+        put_nested(&mut bytes, 1, |label| {
+            put_text(label, 1, name);
+            put_text(label, 2, &value);
+        });
     }
     bytes
 }
 
 fn push_series(body: &mut Vec<u8>, series: &Series, time_ms: i64) {
-    let mut sample = vec![9];
-    sample.extend_from_slice(&series.value.to_le_bytes());
-    sample.push(16);
-    push_varint(&mut sample, time_ms.cast_unsigned());
-    let mut message = series.labels.clone();
-    push_bytes(&mut message, 2, &sample);
-    push_bytes(body, 1, &message);
-}
-
-/// Appends a field that holds bytes.
-fn push_bytes(out: &mut Vec<u8>, field: u8, bytes: &[u8]) {
-    out.push(field << 3 | 2);
-    push_varint(out, bytes.len() as u64);
-    out.extend_from_slice(bytes);
-}
-
-fn push_varint(out: &mut Vec<u8>, mut number: u64) {
-    while number >= 128 {
-        out.push(number.to_le_bytes()[0] | 128);
-        number >>= 7;
-    }
-    out.push(number.to_le_bytes()[0]);
+    put_nested(body, 1, |message| {
+        message.extend_from_slice(&series.labels);
+        put_nested(message, 2, |sample| {
+            put_fixed64(sample, 1, series.value.to_bits());
+            put_number(sample, 2, time_ms.cast_unsigned());
+        });
+    });
 }

@@ -4,9 +4,11 @@
 
 use super::series::SAMPLES_PER_HOUR;
 use super::telemetry::{MINUTES_PER_DAY, Telemetry};
-use crate::day::{TIMEOUT, mib, send};
-use crate::peer::{PeerProcess, VICTORIA_METRICS, wait_idle, wait_until};
-use crate::process::{FilesOf, process_cpu, process_memory_kib, process_peak_memory_kib};
+use crate::harness::load::{OTLP_LOGS, OTLP_TRACES, REMOTE_WRITE, Sender, in_parallel};
+use crate::harness::process::{FilesOf, process_cpu, process_memory_mib, process_peak_memory_mib};
+use crate::harness::server::{Server, start_collector};
+use crate::harness::victoria::VICTORIA_METRICS;
+use crate::harness::waiting::{TIMEOUT, wait_idle, wait_until};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::net::SocketAddr;
@@ -14,7 +16,7 @@ use std::ops::Range;
 use std::path::Path;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
-use std::{fs, io, thread};
+use std::{fs, io};
 use testkit::api_client::ledger;
 use testkit::http_client::{self, HttpConnection};
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
@@ -86,12 +88,12 @@ impl Collector {
 }
 
 /// Starts VictoriaMetrics in `dir`, and sends it all samples unless an earlier run did.
-pub(super) fn load_peer(telemetry: &Telemetry, dir: &Path) -> io::Result<PeerProcess> {
-    let binary = VICTORIA_METRICS.build()?;
+pub(super) fn load_peer(telemetry: &Telemetry, dir: &Path) -> io::Result<Server> {
+    // A failed build must not leave the directory of an interrupted run.
+    VICTORIA_METRICS.build()?;
     let marker = dir.join("loaded.json");
     require_new_or_loaded(dir, &marker)?;
-    let retention = format!("-retentionPeriod={}d", telemetry.traffic.days + SPARE_DAYS);
-    let peer = PeerProcess::start(&binary, dir, &[&retention])?;
+    let peer = VICTORIA_METRICS.start(dir, telemetry.traffic.days + SPARE_DAYS)?;
     remembered(&marker, || {
         eprintln!("bench month: loading VictoriaMetrics, process {}", peer.id());
         let mut samples = 0;
@@ -101,7 +103,7 @@ pub(super) fn load_peer(telemetry: &Telemetry, dir: &Path) -> io::Result<PeerPro
         http_client::get(peer.address, "/internal/force_flush", TIMEOUT)?;
         Ok(samples)
     })?;
-    wait_idle(peer.id(), &peer.store)?;
+    wait_idle(peer.id(), &dir.join("data"))?;
     Ok(peer)
 }
 
@@ -126,14 +128,14 @@ fn require_new_or_loaded(dir: &Path, marker: &Path) -> io::Result<()> {
 }
 
 fn start(plan: &ProcessPlan) -> io::Result<OutriggerProcess> {
-    let mut process = OutriggerProcess::start_accepting(plan, TIMEOUT).map_err(io::Error::other)?;
+    let mut process = start_collector(plan)?;
     process.wait_replayed(TIMEOUT).map_err(io::Error::other)?;
     Ok(process)
 }
 
 fn idle_mib(process: &OutriggerProcess, plan: &ProcessPlan) -> io::Result<f64> {
     wait_idle(process.id(), &plan.data_dir.join("logs"))?;
-    Ok(mib(process_memory_kib(process.id())?))
+    process_memory_mib(process.id())
 }
 
 fn send_all(
@@ -150,7 +152,7 @@ fn send_all(
         spans,
         samples,
         cpu_seconds: process_cpu(process.id())?.as_secs_f64(),
-        peak_mib: mib(process_peak_memory_kib(process.id())?),
+        peak_mib: process_peak_memory_mib(process.id())?,
         idle_mib,
     })
 }
@@ -168,11 +170,7 @@ fn seal_heads(process: &OutriggerProcess, plan: &ProcessPlan) -> io::Result<()> 
 fn send_minutes(process: &OutriggerProcess, telemetry: &Telemetry, ages: Range<u32>) -> io::Result<(u64, u64)> {
     let taken = AtomicU32::new(0);
     let next_age = || ages.clone().nth_back(taken.fetch_add(1, Ordering::Relaxed) as usize);
-    let counts = thread::scope(|scope| {
-        let senders = [(); SENDERS].map(|()| scope.spawn(|| run_sender(process, telemetry, &next_age)));
-        senders.map(|sender| sender.join().expect("a sender does not panic"))
-    });
-    let counts = counts.into_iter().collect::<io::Result<Vec<_>>>()?;
+    let counts = in_parallel(0..SENDERS, |_| run_sender(process, telemetry, &next_age))?;
     wait_until("the last requests to be stored", || {
         let accounts = ledger(process.web, None)?;
         match accounts.iter().find(|account| account.rejected + account.dropped > 0) {
@@ -195,12 +193,12 @@ fn run_sender(
             eprintln!("bench month: {} days left to send to process {}", (age + 1) / MINUTES_PER_DAY, process.id());
         }
         let minute = telemetry.minute(age);
-        let mut connection = HttpConnection::connect(process.otlp_http, TIMEOUT)?;
+        let mut sender = Sender::connect(process.otlp_http)?;
         for request in &minute.logs {
-            send(&mut connection, "/v1/logs", request)?;
+            sender.send(OTLP_LOGS, request)?;
         }
         for request in &minute.traces {
-            send(&mut connection, "/v1/traces", request)?;
+            sender.send(OTLP_TRACES, request)?;
         }
         spans += minute.span_count;
         samples += send_samples(process.web, telemetry, age)?;
@@ -213,17 +211,9 @@ fn send_samples(address: SocketAddr, telemetry: &Telemetry, age: u32) -> io::Res
     if age % 60 != 59 {
         return Ok(0);
     }
-    let headers = [("content-type", "application/x-protobuf"), ("content-encoding", "snappy")];
-    let mut connection = HttpConnection::connect(address, TIMEOUT)?;
+    let mut sender = Sender::connect(address)?;
     for request in telemetry.series.requests(&telemetry.fleet, telemetry.last(age + 1).start) {
-        wait_until("samples to be accepted", || {
-            let response = connection.request("POST", "/api/v1/write", &headers, &request)?;
-            match response.status {
-                200 | 204 => Ok(true),
-                503 => Ok(false),
-                status => Err(io::Error::other(format!("samples were refused with {status}: {}", response.text()))),
-            }
-        })?;
+        sender.send(REMOTE_WRITE, &request)?;
     }
     Ok(telemetry.series.count() as u64 * u64::from(SAMPLES_PER_HOUR))
 }

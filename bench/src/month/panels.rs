@@ -3,8 +3,9 @@
 //! Start at [`panels`] and [`Panel::query`].
 
 use super::telemetry::Telemetry;
-use crate::day::QueryClient;
-use crate::process::with_cpu_ms;
+use crate::harness::client::QueryClient;
+use crate::harness::process::with_cpu;
+use crate::harness::stats::millis;
 use model::TimeRange;
 use std::collections::BTreeMap;
 use std::io;
@@ -47,8 +48,7 @@ impl Panel {
         let query = percent_encoded(&self.expression);
         // Without `nocache`, VictoriaMetrics would answer a repeated query from its cache of results.
         let target = format!("/api/v1/query_range?query={query}&start={start}&end={end}&step=3600&nocache=1");
-        let ((_, response), cpu_ms) =
-            with_cpu_ms(process_id, || QueryClient::connect(address)?.ask(self.name, &target))?;
+        let (response, cpu) = with_cpu(process_id, || QueryClient::connect(address)?.ask(self.name, &target))?;
         let mut series = BTreeMap::new();
         for found in response["data"]["result"].as_array().into_iter().flatten() {
             let labels = found["metric"].as_object().into_iter().flatten().filter(|(name, _)| *name != "__name__");
@@ -56,7 +56,7 @@ impl Panel {
             let values = points.filter_map(|point| point[1].as_str()?.parse().ok());
             series.insert(format!("{:?}", BTreeMap::from_iter(labels)), values.collect());
         }
-        Ok(PanelResult { series, cpu_ms })
+        Ok(PanelResult { series, cpu_ms: millis(cpu) })
     }
 }
 

@@ -4,9 +4,9 @@
 //!
 //! Start at [`FleetSeries::requests`].
 
-use crate::fleet::protobuf::{put_fixed64, put_nested, put_number, put_text};
-use crate::fleet::random::Random;
-use crate::mixed_fleet::{MixedFleet, PODS, Pod};
+use crate::workloads::mixed_fleet::{MixedFleet, PODS, Pod};
+use crate::workloads::protobuf::{put_fixed64, put_nested, put_number, put_text};
+use crate::workloads::random::Random;
 use basics::Timestamp;
 use std::collections::BTreeMap;
 

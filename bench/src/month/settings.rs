@@ -1,23 +1,20 @@
 //! The command line of `bench month`.
 
+use crate::harness::Run;
 use clap::{Args, Parser, ValueEnum, value_parser};
 use serde::{Deserialize, Serialize};
-use std::path::PathBuf;
+
+const RECORDS_MIN: u64 = 100;
+const SERIES_MIN: u32 = 1_000;
 
 /// The settings of a run.
 #[derive(Debug, Clone, Parser)]
-pub struct MonthSettings {
+pub(crate) struct MonthSettings {
     /// What to measure after loading.
     #[arg(default_values = ["restart", "hour", "month", "promql"])]
     pub(super) steps: Vec<Step>,
     #[command(flatten)]
     pub(super) traffic: Traffic,
-    /// Keep the data in this directory. A later run with the same traffic measures it again without loading it.
-    #[arg(long, value_parser = |path: &str| std::path::absolute(path))]
-    pub(super) dir: Option<PathBuf>,
-    /// A figure is the median over this many rounds.
-    #[arg(long, default_value_t = 3, value_parser = value_parser!(u32).range(1..=20))]
-    pub(super) rounds: u32,
 }
 
 /// What the fleet sends.
@@ -30,14 +27,27 @@ pub(super) struct Traffic {
     #[arg(long, default_value_t = 30, value_parser = value_parser!(u32).range(1..=90))]
     pub(super) days: u32,
     /// Log records a minute.
-    #[arg(long, default_value_t = 7_000, value_parser = value_parser!(u64).range(100..))]
+    #[arg(long, default_value_t = 7_000, value_parser = value_parser!(u64).range(RECORDS_MIN..))]
     pub(super) logs: u64,
     /// Spans a minute, at least.
-    #[arg(long, default_value_t = 2_320, value_parser = value_parser!(u64).range(100..))]
+    #[arg(long, default_value_t = 2_320, value_parser = value_parser!(u64).range(RECORDS_MIN..))]
     pub(super) spans: u64,
     /// Active series. All are replaced every day.
-    #[arg(long, default_value_t = 100_000, value_parser = value_parser!(u32).range(1_000..))]
+    #[arg(long, default_value_t = 100_000, value_parser = value_parser!(u32).range(i64::from(SERIES_MIN)..))]
     pub(super) series: u32,
+}
+
+impl Traffic {
+    /// Returns this traffic with the sizes that `run` uses.
+    pub(super) fn sized_for(self, run: &Run) -> Traffic {
+        Traffic {
+            seed: self.seed,
+            days: run.size(self.days).max(1),
+            logs: run.size(self.logs).max(RECORDS_MIN),
+            spans: run.size(self.spans).max(RECORDS_MIN),
+            series: run.size(self.series).max(SERIES_MIN),
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]

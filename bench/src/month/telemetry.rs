@@ -5,9 +5,9 @@
 use super::series::FleetSeries;
 use super::settings::Traffic;
 use super::traces::{FleetTraces, Health};
-use crate::fleet::random::Random;
-use crate::lines::sent::REQUEST_RECORDS;
-use crate::mixed_fleet::{LinePlan, MixedFleet};
+use crate::workloads::mixed_fleet::{LinePlan, MixedFleet};
+use crate::workloads::random::Random;
+use crate::workloads::real_lines::REQUEST_RECORDS;
 use basics::Timestamp;
 use model::TimeRange;
 use std::time::Duration;

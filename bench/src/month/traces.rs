@@ -4,11 +4,11 @@
 //!
 //! Start at [`FleetTraces::generate`].
 
-use crate::fleet::protobuf::{
+use crate::workloads::mixed_fleet::{MixedFleet, NOUNS, PODS, Pod};
+use crate::workloads::protobuf::{
     put_bytes, put_fixed64, put_int_attribute, put_nested, put_number, put_text, put_text_attribute,
 };
-use crate::fleet::random::Random;
-use crate::mixed_fleet::{MixedFleet, NOUNS, PODS, Pod};
+use crate::workloads::random::Random;
 use basics::Timestamp;
 use model::TimeRange;
 use std::collections::BTreeMap;

@@ -1,8 +1,8 @@
 //! The engine of the queue within this process, with the threads that a queue-bridge gives it.
 
+use super::bare_loop::Completion;
 use super::{PAYLOAD_BYTES, Speed, keep_outstanding};
-use crate::bare_loop::Completion;
-use crate::process::process_cpu;
+use crate::harness::process::process_cpu;
 use basics::{Clock, GIB, MemoryBudget, OsDisk, TenantName, Timestamp};
 use bytes::Bytes;
 use queue_engine::{
@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::thread::{self, JoinHandle};
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant};
 
 /// How often the engine looks after its files, as in a queue-bridge.
 const UPKEEP_INTERVAL: Duration = Duration::from_millis(250);
@@ -28,8 +28,7 @@ struct RealClock(Instant);
 
 impl Clock for RealClock {
     fn now(&self) -> Timestamp {
-        let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-        Timestamp::from_seconds(0).saturating_add(since)
+        crate::harness::time::now()
     }
 
     fn monotonic(&self) -> Duration {
@@ -87,10 +86,6 @@ impl EngineSide {
             })?;
             Ok(Speed::new(settled, begun, process_cpu(std::process::id())?.saturating_sub(cpu)))
         })
-    }
-
-    pub(super) fn syncs(&self) -> u64 {
-        self.engine.log_stats().syncs
     }
 
     /// Writes what waits, and ends the threads.

@@ -1,92 +1,29 @@
 //! A queue-bridge as a process of its own, spoken to over HTTP.
 
 use super::{OUTSTANDING, PAYLOAD_BYTES, ROUND, Speed};
-use crate::process::process_cpu;
-use std::fs::{self, File};
+use crate::harness::load::in_parallel;
+use crate::harness::process::with_cpu;
+use crate::harness::server::{Readiness, Server, service_command};
 use std::io;
-use std::net::SocketAddr;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
-use std::thread;
-use std::time::{Duration, Instant};
-use testkit::http_client::{HttpConnection, get};
-use testkit::outrigger_process::binary_path;
+use std::time::Instant;
+use testkit::http_client::HttpConnection;
 use testkit::{DEADLINE, reserve_address};
 
-/// Longest wait until it is ready.
-const TIMEOUT: Duration = Duration::from_secs(30);
-
-/// Ends with the measurement.
-pub(crate) struct HttpSide {
-    process: Child,
-    pub(crate) address: SocketAddr,
+/// Starts a queue-bridge with its files in `dir`. `more` are lines below `queue:`, indented by two.
+pub(crate) fn start(dir: &Path, more: &str) -> io::Result<Server> {
+    let address = reserve_address()?;
+    let config = format!("queue:\n  http: {{ listen: \"{address}\" }}\n{more}");
+    Server::start(&mut service_command("queue-bridge", &config, dir)?, dir, address, Readiness::Path("/readyz"))
 }
 
-impl Drop for HttpSide {
-    fn drop(&mut self) {
-        basics::ignore_error(self.process.kill(), "it has ended already");
-        basics::ignore_error(self.process.wait(), "it has been waited for already");
-    }
-}
-
-impl HttpSide {
-    /// Starts one with its files in `dir`. `more` are lines below `queue:`, indented by two.
-    pub(crate) fn start(dir: &Path, more: &str) -> io::Result<HttpSide> {
-        HttpSide::start_binary(&binary_path(), dir, more)
-    }
-
-    /// Like [`HttpSide::start`], with another build.
-    pub(crate) fn start_binary(binary: &Path, dir: &Path, more: &str) -> io::Result<HttpSide> {
-        fs::create_dir_all(dir)?;
-        let address = reserve_address()?;
-        let config = dir.join("outrigger.yaml");
-        let data = dir.join("data");
-        let text = format!("data_dir: {}\nqueue:\n  http: {{ listen: \"{address}\" }}\n{more}", data.display());
-        fs::write(&config, text)?;
-        let log = File::create(dir.join("log"))?;
-        let mut command = Command::new(binary);
-        command.args(["queue-bridge", "--config"]).arg(&config).stdin(Stdio::null());
-        let process = command.stdout(log.try_clone()?).stderr(log).spawn()?;
-        let side = HttpSide { process, address };
-        let begun = Instant::now();
-        while !get(address, "/readyz", DEADLINE).is_ok_and(|response| response.status == 200) {
-            if begun.elapsed() > TIMEOUT {
-                let printed = fs::read_to_string(dir.join("log"))?;
-                return Err(io::Error::other(format!("the queue-bridge does not become ready:\n{printed}")));
-            }
-            thread::sleep(Duration::from_millis(20));
-        }
-        Ok(side)
-    }
-
-    pub(crate) fn process_id(&self) -> u32 {
-        self.process.id()
-    }
-
-    /// Publishes for a round, and measures what it costs.
-    pub(super) fn publishes(&self) -> io::Result<Speed> {
-        let begun = Instant::now();
-        let cpu = process_cpu(self.process.id())?;
-        let count = self.publish_for_a_round(begun)?;
-        Ok(Speed::new(count, begun, process_cpu(self.process.id())?.saturating_sub(cpu)))
-    }
-
-    /// Publishes over all connections, one message in each request, and tells how many there were.
-    fn publish_for_a_round(&self, begun: Instant) -> io::Result<u64> {
-        let connections = (0..OUTSTANDING)
-            .map(|_| HttpConnection::connect(self.address, DEADLINE))
-            .collect::<io::Result<Vec<_>>>()?;
-        thread::scope(|scope| {
-            let publishers: Vec<_> = connections
-                .into_iter()
-                .map(|connection| scope.spawn(move || publish_for_a_round(connection, begun)))
-                .collect();
-            let counts = publishers
-                .into_iter()
-                .map(|publisher| publisher.join().map_err(|_| io::Error::other("a publisher panicked"))?);
-            counts.sum::<io::Result<u64>>()
-        })
-    }
+/// Publishes for a round over all connections, with one message in each request.
+pub(super) fn publishes(bridge: &Server) -> io::Result<Speed> {
+    let begun = Instant::now();
+    let (counts, cpu) = with_cpu(bridge.id(), || {
+        in_parallel(0..OUTSTANDING, |_| publish_for_a_round(HttpConnection::connect(bridge.address, DEADLINE)?, begun))
+    })?;
+    Ok(Speed::new(counts.iter().sum(), begun, cpu))
 }
 
 fn publish_for_a_round(mut connection: HttpConnection, begun: Instant) -> io::Result<u64> {

@@ -1,11 +1,11 @@
 //! How long a queue-bridge takes to come back with ten million messages waiting, and what memory it holds then.
 
-use super::PAYLOAD_BYTES;
-use super::http_side::HttpSide;
-use crate::process::process_memory_kib;
+use super::{PAYLOAD_BYTES, http_side};
+use crate::harness::load::in_parallel;
+use crate::harness::process::process_memory_mib;
+use crate::harness::{OURS, Run};
 use serde_json::json;
 use std::io;
-use std::path::Path;
 use std::thread;
 use std::time::Instant;
 use testkit::DEADLINE;
@@ -18,15 +18,16 @@ const PUBLISHERS: u64 = 2;
 const SETTINGS: &str = "  storage: 40GiB\n";
 const SUBSCRIPTION: &str = "/api/v1/queue/topics/orders/subscriptions/billing";
 
-/// Seconds until a pull is answered with messages again after a kill, and the memory held then in MiB.
-pub(super) fn measure(dir: &Path) -> io::Result<(f64, f64)> {
-    let bridge = HttpSide::start(dir, SETTINGS)?;
+pub(super) fn measure(run: &mut Run) -> io::Result<()> {
+    let dir = &run.dir().join("restart");
+    let messages = run.size(MESSAGES);
+    let bridge = http_side::start(dir, SETTINGS)?;
     let message = json!({ "data": "x".repeat(PAYLOAD_BYTES), "content_type": "text/plain" });
     let body = json!({ "messages": vec![message; usize::from(BATCH)] }).to_string();
     let address = bridge.address;
-    let publish = || {
+    in_parallel(0..PUBLISHERS, |_| {
         let mut connection = HttpConnection::connect(address, DEADLINE)?;
-        let mut left = MESSAGES / u64::from(BATCH) / PUBLISHERS;
+        let mut left = messages / u64::from(BATCH) / PUBLISHERS;
         while left > 0 {
             let path = "/api/v1/queue/topics/orders/messages/batch";
             let response = connection.request("POST", path, &[], body.as_bytes())?;
@@ -38,24 +39,21 @@ pub(super) fn measure(dir: &Path) -> io::Result<(f64, f64)> {
             }
         }
         Ok(())
-    };
-    thread::scope(|scope| {
-        let publishers: Vec<_> = (0..PUBLISHERS).map(|_| scope.spawn(publish)).collect();
-        publishers
-            .into_iter()
-            .try_for_each(|publisher| publisher.join().map_err(|_| io::Error::other("a publisher panicked"))?)
     })?;
-    drop(bridge);
+    bridge.kill()?;
     let begun = Instant::now();
-    let bridge = HttpSide::start(dir, SETTINGS)?;
+    let bridge = http_side::start(dir, SETTINGS)?;
     let mut connection = HttpConnection::connect(bridge.address, DEADLINE)?;
     let response = connection.request("POST", &format!("{SUBSCRIPTION}/pull"), &[], b"{}")?.json()?;
     let seconds = begun.elapsed().as_secs_f64();
     let state = testkit::http_client::get(bridge.address, SUBSCRIPTION, DEADLINE)?.json()?;
     let pulled = response["messages"].as_array().map_or(0, Vec::len);
     let depth = state["depth"].as_u64();
-    if pulled == 0 || depth.is_none_or(|depth| depth < MESSAGES) {
-        return Err(io::Error::other(format!("{pulled} messages pulled, {depth:?} of {MESSAGES} are there")));
+    if pulled == 0 || depth.is_none_or(|depth| depth < messages) {
+        return Err(io::Error::other(format!("{pulled} messages pulled, {depth:?} of {messages} are there")));
     }
-    Ok((seconds, process_memory_kib(bridge.process_id())? as f64 / 1024.0))
+    let table = run.table(&format!("restart with {messages} messages"));
+    table.add("time to the first pull, s", OURS, seconds);
+    table.add("memory, MiB", OURS, process_memory_mib(bridge.id())?);
+    Ok(())
 }

@@ -1,7 +1,9 @@
-use super::on_quiet_disk;
+use super::{Pair, Speed, on_quiet_disk};
 
 #[test]
 fn rounds_on_a_busy_disk_do_not_count() {
-    let rounds = [(135_711.0, 0.56), (9_092.0, 1.90), (9_408.0, 1.98), (120_000.0, 0.60), (135_410.0, 0.42)];
-    assert!((on_quiet_disk(&rounds) - 0.56).abs() < 1e-9);
+    let speed = |per_second| Speed { per_second, cpu_us: 5.0 };
+    let rounds = [135_711.0, 9_092.0, 120_000.0].map(|bare| Pair { bare: speed(bare), engine: speed(80_000.0) });
+    let kept: Vec<f64> = on_quiet_disk(rounds.into()).iter().map(|pair| pair.bare.per_second).collect();
+    assert_eq!(kept, [135_711.0, 120_000.0]);
 }

@@ -7,7 +7,7 @@
 //! Start at [`choose`].
 
 use super::queries::{Language, Query, Run};
-use crate::fleet::random::Random;
+use crate::workloads::random::Random;
 use opentelemetry_proto::tonic::collector::logs::v1::ExportLogsServiceRequest;
 use opentelemetry_proto::tonic::common::v1::{AnyValue, KeyValue, any_value};
 use prost::Message;

@@ -1,8 +1,9 @@
 //! DuckDB in a Python process, reading the parts that Outrigger wrote.
 
+use crate::harness::package_dir;
 use basics::Timestamp;
 use std::io::{self, BufRead, BufReader, Write};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 /// The running process. Dropping it closes its input, which ends it.
@@ -11,11 +12,8 @@ pub(super) struct DuckDb(Child);
 impl DuckDb {
     /// Opens the parts of a store that are older than `end`.
     pub(super) fn start(store: &Path, end: Timestamp) -> io::Result<DuckDb> {
-        let bench = Path::new(env!("CARGO_MANIFEST_DIR"));
-        let installed =
-            std::env::var_os("OUTRIGGER_REAL_INPUT").map_or(bench.join("../target/real-input"), PathBuf::from);
-        let mut command = Command::new(installed.join("venv/bin/python"));
-        command.arg(bench.join("versus/query_parts.py")).arg(store).arg(end.0.to_string());
+        let mut command = Command::new(testkit::real_input_dir().join("venv/bin/python"));
+        command.arg(package_dir().join("versus/query_parts.py")).arg(store).arg(end.0.to_string());
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().map(DuckDb)
     }
 

@@ -2,14 +2,16 @@
 
 use super::counts;
 use super::queries::{self, Query};
-use super::request_lines::{self, Line};
-use super::requests;
 use super::settings::{VersusSettings, Workload};
-use crate::day::{DAY, Day, Route, yesterday};
-use crate::fleet::random::Random;
-use crate::lines::sent::{Lines, REQUEST_RECORDS};
-use crate::mixed_fleet::{LinePlan, MixedFleet};
-use crate::report::Report;
+use super::side::Requests;
+use crate::harness::Run;
+use crate::harness::load::{Batches, JSON, OTLP_LOGS, PROTOBUF, Route};
+use crate::harness::time::{DAY, yesterday};
+use crate::workloads::mixed_fleet::{LinePlan, MixedFleet};
+use crate::workloads::random::Random;
+use crate::workloads::real_lines::{Lines, REQUEST_RECORDS};
+use crate::workloads::request_lines::{self, Line};
+use crate::workloads::requests;
 use basics::Timestamp;
 use model::TimeRange;
 use std::io;
@@ -20,22 +22,13 @@ const FIELD_RECORDS_DEFAULT: u64 = 1_000_000;
 /// Turns the queries on JSON into those on logfmt, whose values are all strings.
 const AS_LOGFMT: &[(&str, &str)] = &[("| json", "| logfmt"), ("body:int:", "body:str:"), ("body:double:", "body:str:")];
 
-const PROTOBUF: &str = "application/x-protobuf";
-pub(super) const OTLP: Route<'_> = ("/v1/logs", PROTOBUF);
-const JSON_LINES: Route<'_> = ("/insert/jsonline?_stream_fields=service&_time_field=time&_msg_field=msg", PROTOBUF);
-
-const LINES_BY_POD: Route<'_> =
-    ("/insert/jsonline?_stream_fields=service,pod&_time_field=time&_msg_field=msg", PROTOBUF);
+const JSON_LINES: Route =
+    Route { path: "/insert/jsonline?_stream_fields=service&_time_field=time&_msg_field=msg", headers: PROTOBUF };
+const LINES_BY_POD: Route =
+    Route { path: "/insert/jsonline?_stream_fields=service,pod&_time_field=time&_msg_field=msg", headers: PROTOBUF };
 /// This many lines fit into a head, and arrive within this time.
 const FRESH_RECORDS: u64 = 150_000;
 const FRESH_TIME: Duration = Duration::from_secs(300);
-
-/// The same records for each side.
-pub(super) struct Requests {
-    pub(super) ours: Vec<Vec<u8>>,
-    /// What VictoriaLogs gets instead.
-    pub(super) peers: Option<Vec<Vec<u8>>>,
-}
 
 /// Records that arrive after all other queries, and the queries for them.
 pub(super) struct FreshInput {
@@ -48,7 +41,7 @@ pub(super) struct FreshInput {
 pub(super) struct Input {
     pub(super) requests: Requests,
     /// Where Outrigger takes the requests, and where VictoriaLogs does.
-    pub(super) routes: [Route<'static>; 2],
+    pub(super) routes: [Route; 2],
     pub(super) records: u64,
     /// The start of the days that hold all records but the fresh ones.
     pub(super) start: Timestamp,
@@ -58,18 +51,18 @@ pub(super) struct Input {
 }
 
 impl Input {
-    pub(super) fn prepare(workload: Workload, settings: &VersusSettings, report: &mut Report) -> io::Result<Input> {
-        let records = settings.records.unwrap_or(FIELD_RECORDS_DEFAULT);
+    pub(super) fn prepare(workload: Workload, settings: &VersusSettings, run: &mut Run) -> io::Result<Input> {
+        let records = run.size(settings.records.unwrap_or(FIELD_RECORDS_DEFAULT));
         let start = yesterday();
         let generate = |encode: &dyn Fn(&[Line]) -> Vec<u8>| request_lines::generate(records, start, encode);
         let with_fields = |render: fn(&Line) -> String, replacements: &[(&str, &str)]| {
             let queries = queries::read("fields.txt", replacements)?;
             let ours = generate(&|lines| requests::otlp(lines, render));
             let requests = Requests { ours, peers: Some(generate(&requests::json_lines)) };
-            Ok(Input { requests, routes: [OTLP, JSON_LINES], records, start, days: 1, fresh: None, queries })
+            Ok(Input { requests, routes: [OTLP_LOGS, JSON_LINES], records, start, days: 1, fresh: None, queries })
         };
-        let same = |encode: fn(&[Line]) -> Vec<u8>, paths: [&'static str; 2], content_type| {
-            let routes = paths.map(|path| (path, content_type));
+        let same = |encode: fn(&[Line]) -> Vec<u8>, paths: [&'static str; 2], headers| {
+            let routes = paths.map(|path| Route { path, headers });
             let requests = Requests { ours: generate(&encode), peers: None };
             Ok(Input { requests, routes, records, start, days: 1, fresh: None, queries: Vec::new() })
         };
@@ -78,19 +71,19 @@ impl Input {
         match workload {
             Workload::Json => with_fields(Line::json, &[]),
             Workload::Logfmt => with_fields(Line::logfmt, AS_LOGFMT),
-            Workload::Text => Input::from_text(settings, report),
-            Workload::Mixed => Input::from_mixed_fleet(settings, records, report),
+            Workload::Text => Input::from_text(settings, run),
+            Workload::Mixed => Input::from_mixed_fleet(settings, records, run),
             Workload::Loki => same(requests::loki_protobuf, push, PROTOBUF),
-            Workload::LokiJson => same(requests::loki_json, push, "application/json"),
-            Workload::Bulk => same(requests::bulk, bulk, "application/x-ndjson"),
+            Workload::LokiJson => same(requests::loki_json, push, JSON),
+            Workload::Bulk => same(requests::bulk, bulk, &[("content-type", "application/x-ndjson")]),
         }
     }
 
-    fn from_mixed_fleet(settings: &VersusSettings, records: u64, report: &mut Report) -> io::Result<Input> {
+    fn from_mixed_fleet(settings: &VersusSettings, records: u64, run: &mut Run) -> io::Result<Input> {
         let mut random = Random::new(settings.seed);
         let mut fleet = MixedFleet::new(settings.seed, &mut random);
         fleet.encoding = settings.fields;
-        report.line(&fleet.describe());
+        run.note(&fleet.describe());
         let days = settings.days;
         let end = yesterday();
         let start = end.saturating_sub(DAY * days);
@@ -104,11 +97,11 @@ impl Input {
             queries: queries::read("mixed-fresh.txt", &replacements)?,
         };
         let queries = queries::read("mixed.txt", &replacements)?;
-        Ok(Input { requests, routes: [OTLP, LINES_BY_POD], records, start, days, fresh: Some(fresh), queries })
+        Ok(Input { requests, routes: [OTLP_LOGS, LINES_BY_POD], records, start, days, fresh: Some(fresh), queries })
     }
 
-    fn from_text(settings: &VersusSettings, report: &mut Report) -> io::Result<Input> {
-        let records = settings.records.unwrap_or(TEXT_RECORDS_DEFAULT);
+    fn from_text(settings: &VersusSettings, run: &mut Run) -> io::Result<Input> {
+        let records = run.size(settings.records.unwrap_or(TEXT_RECORDS_DEFAULT));
         let lines = Lines::read(&settings.lines, records, yesterday()).map_err(|error| {
             let folder = settings.lines.display();
             io::Error::other(format!(
@@ -117,12 +110,12 @@ impl Input {
             ))
         })?;
         for line in &lines.describe() {
-            report.line(line);
+            run.note(line);
         }
         let otlp: Vec<Vec<u8>> = (0..lines.batches()).flat_map(|number| lines.batch(number)).collect();
         let (mut queries, word) = counts::choose(&otlp)?;
         queries.extend(queries::read("text.txt", &[("WORD", &word)])?);
-        let routes = [OTLP, ("/insert/opentelemetry/v1/logs", PROTOBUF)];
+        let routes = [OTLP_LOGS, Route { path: "/insert/opentelemetry/v1/logs", headers: PROTOBUF }];
         let start = lines.start();
         let requests = Requests { ours: otlp, peers: None };
         Ok(Input { requests, days: 1, fresh: None, routes, records: lines.records(), start, queries })

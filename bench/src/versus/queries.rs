@@ -3,9 +3,9 @@
 //! The files in `bench/versus` have a paragraph for each query: its `name:`, then one line for each form. A side that has several
 //! forms runs all of them, and its fastest one counts.
 
+use crate::harness::package_dir;
 use std::fs;
 use std::io;
-use std::path::Path;
 
 /// Runs of a query from a file: one that warms up, and three that are timed.
 const RUNS: usize = 4;
@@ -36,9 +36,16 @@ pub(super) struct Run {
     pub(super) count: Option<u64>,
 }
 
+impl Query {
+    /// The label of its row.
+    pub(super) fn label(&self) -> String {
+        format!("{}, CPU ms", self.name)
+    }
+}
+
 /// Reads a file of `bench/versus`, after replacing some texts in it.
 pub(super) fn read(file: &str, replacements: &[(&str, &str)]) -> io::Result<Vec<Query>> {
-    let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("versus").join(file))?;
+    let text = fs::read_to_string(package_dir().join("versus").join(file))?;
     let text = replacements.iter().fold(text, |text, (from, to)| text.replace(from, to));
     let paragraphs = text.split("\n\n").filter(|paragraph| !paragraph.starts_with('#'));
     paragraphs

@@ -1,16 +1,14 @@
 //! The command line of `bench versus`.
 
-use crate::mixed_fleet::FieldEncoding;
-use clap::builder::RangedU64ValueParser;
+use crate::workloads::mixed_fleet::FieldEncoding;
 use clap::{Parser, ValueEnum, value_parser};
 use std::path::PathBuf;
 
-const ROUNDS_DEFAULT: usize = 3;
 const LINES_DEFAULT: &str = "target/bench/lines";
 
 /// The kind of lines that are sent.
 #[derive(Debug, Clone, Copy, ValueEnum)]
-pub enum Workload {
+pub(crate) enum Workload {
     /// Generated JSON lines.
     Json,
     /// The same values as logfmt.
@@ -39,46 +37,33 @@ impl Workload {
             Workload::Bulk => "bulk",
         }
     }
-
-    pub(super) fn has_queries(self) -> bool {
-        matches!(self, Workload::Json | Workload::Logfmt | Workload::Text | Workload::Mixed)
-    }
 }
 
 /// The settings of a run.
 #[derive(Debug, Clone, Parser)]
-pub struct VersusSettings {
+pub(crate) struct VersusSettings {
     /// The workloads to run.
     #[arg(default_values = ["json", "logfmt", "text"])]
-    pub workloads: Vec<Workload>,
+    pub(crate) workloads: Vec<Workload>,
     /// The folder that bench/corpus/servers.sh has filled.
     #[arg(long, default_value = LINES_DEFAULT, value_parser = |path: &str| std::path::absolute(path))]
-    pub lines: PathBuf,
+    pub(crate) lines: PathBuf,
     /// The binary of an older build, which is then a third side.
     #[arg(long, value_parser = |path: &str| std::path::absolute(path))]
-    pub before: Option<PathBuf>,
+    pub(crate) before: Option<PathBuf>,
     /// Records that each side gets in a round. The default is a million, or two million text lines.
-    #[arg(long, value_parser = value_parser!(u64).range(1..))]
-    pub records: Option<u64>,
+    #[arg(long, value_parser = value_parser!(u64).range(100..))]
+    pub(crate) records: Option<u64>,
     /// Draws the services, fields, nesting, types and skew of the mixed fleet. Seed 0 has 40 services and 960 fields.
     #[arg(long, default_value_t = 0)]
-    pub seed: u64,
+    pub(crate) seed: u64,
     /// Where the records of the mixed fleet have their fields.
     #[arg(long, default_value = "json")]
     pub(super) fields: FieldEncoding,
     /// The days that the lines of the mixed fleet cover.
     #[arg(long, default_value_t = 29, value_parser = value_parser!(u32).range(1..=365))]
-    pub days: u32,
-    /// A figure is the median over this many rounds.
-    #[arg(long, default_value_t = ROUNDS_DEFAULT, value_parser = RangedU64ValueParser::<usize>::new().range(1..))]
-    pub rounds: usize,
+    pub(crate) days: u32,
     /// Leave out DuckDB, which needs the fields of lines in columns.
     #[arg(long)]
-    pub no_duckdb: bool,
-    /// Keep the files in this directory.
-    #[arg(long, value_parser = |path: &str| std::path::absolute(path))]
-    pub dir: Option<PathBuf>,
-    /// Whether the tables replace those in docs/performance.md.
-    #[arg(long = "write")]
-    pub writes_docs: bool,
+    pub(crate) no_duckdb: bool,
 }

@@ -4,16 +4,16 @@
 //!
 //! Start at [`Side::start`].
 
-use super::input::Requests;
 use super::queries::Language;
-use crate::day::{CONNECTIONS, Route, TIMEOUT, send_to};
-use crate::peer::{PeerProcess, wait_idle, wait_until};
-use crate::process::{FilesOf, read_metric, sync_count};
+use crate::harness::load::{Route, send_all};
+use crate::harness::process::{FilesOf, read_metric};
+use crate::harness::server::{Server, start_collector};
+use crate::harness::victoria::VICTORIA_LOGS;
+use crate::harness::waiting::{TIMEOUT, wait_idle, wait_until};
 use model::{Signal, TimeRange};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
-use std::{fs, io, thread};
+use std::{fs, io};
 use testkit::http_client::{HttpConnection, percent_encoded};
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 
@@ -21,53 +21,58 @@ use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 const SPARE_DAYS: u32 = 6;
 
 /// A binary to measure.
-pub(super) enum Program {
-    Outrigger(PathBuf),
-    /// With this further line in the collector's configuration.
-    WithConfig(PathBuf, String),
-    VictoriaLogs(PathBuf),
+pub(crate) enum Program {
+    /// `config` is a further line in the collector's configuration, or empty.
+    Outrigger {
+        binary: PathBuf,
+        config: String,
+    },
+    VictoriaLogs,
+}
+
+/// The same records for each side.
+pub(crate) struct Requests {
+    pub(crate) ours: Vec<Vec<u8>>,
+    /// What VictoriaLogs gets instead.
+    pub(crate) peers: Option<Vec<Vec<u8>>>,
 }
 
 /// A running server. Dropping it ends the process.
-pub(super) struct Side {
-    pub(super) name: &'static str,
+pub(crate) struct Side {
+    pub(crate) name: &'static str,
     process: Process,
     /// The directory that holds the stored records.
-    pub(super) store: PathBuf,
+    pub(crate) store: PathBuf,
 }
 
 enum Process {
     Outrigger(OutriggerProcess),
-    VictoriaLogs(PeerProcess),
+    VictoriaLogs(Server),
 }
 
 impl Side {
     /// Starts a server in `dir`, which must not exist, and waits until it takes requests.
-    pub(super) fn start(name: &'static str, program: &Program, days: u32, dir: &Path) -> io::Result<Side> {
-        let retention = format!("{}d", days + SPARE_DAYS);
+    pub(crate) fn start(name: &'static str, program: &Program, days: u32, dir: &Path) -> io::Result<Side> {
+        let retention_days = days + SPARE_DAYS;
         fs::create_dir(dir).map_err(|error| io::Error::other(format!("cannot create {}: {error}", dir.display())))?;
         match program {
-            Program::Outrigger(binary) | Program::WithConfig(binary, _) => {
-                let binary = Some(binary.clone());
+            Program::Outrigger { binary, config } => {
                 // The last records reach a part after 30 seconds instead of ten minutes, and slow queries finish.
-                let mut collector_yaml =
-                    format!("  logs: {{ head_age: 30s, retention: {retention} }}\n  query: {{ timeout: 2m }}\n");
-                if let Program::WithConfig(_, line) = program {
-                    collector_yaml.push_str(&format!("  {line}\n"));
-                }
-                let plan = ProcessPlan { binary, collector_yaml, ..ProcessPlan::in_dir(dir) };
-                let process = OutriggerProcess::start_accepting(&plan, TIMEOUT).map_err(io::Error::other)?;
-                Ok(Side { name, process: Process::Outrigger(process), store: plan.data_dir.join(Signal::Logs.name()) })
+                let collector_yaml = format!(
+                    "  logs: {{ head_age: 30s, retention: {retention_days}d }}\n  query: {{ timeout: 2m }}\n  {config}\n"
+                );
+                let plan = ProcessPlan { binary: Some(binary.clone()), collector_yaml, ..ProcessPlan::in_dir(dir) };
+                let process = Process::Outrigger(start_collector(&plan)?);
+                Ok(Side { name, process, store: plan.data_dir.join(Signal::Logs.name()) })
             }
-            Program::VictoriaLogs(binary) => {
-                let process = PeerProcess::start(binary, dir, &[&format!("-retentionPeriod={retention}")])?;
-                let store = process.store.clone();
-                Ok(Side { name, process: Process::VictoriaLogs(process), store })
+            Program::VictoriaLogs => {
+                let process = Process::VictoriaLogs(VICTORIA_LOGS.start(dir, retention_days)?);
+                Ok(Side { name, process, store: dir.join("data") })
             }
         }
     }
 
-    pub(super) fn id(&self) -> u32 {
+    pub(crate) fn id(&self) -> u32 {
         match &self.process {
             Process::Outrigger(process) => process.id(),
             Process::VictoriaLogs(process) => process.id(),
@@ -75,33 +80,20 @@ impl Side {
     }
 
     /// Sends the requests as fast as answers come, and returns how long that took.
-    pub(super) fn send_all(&self, routes: &[Route<'_>; 2], all: &Requests) -> io::Result<Duration> {
+    pub(crate) fn send_all(&self, routes: &[Route; 2], all: &Requests) -> io::Result<Duration> {
         let (address, route, requests) = match &self.process {
             Process::Outrigger(process) => (process.otlp_http, routes[0], &all.ours),
             Process::VictoriaLogs(process) => (process.address, routes[1], all.peers.as_ref().unwrap_or(&all.ours)),
         };
-        let next = AtomicUsize::new(0);
-        let sender = || -> io::Result<()> {
-            let mut connection = HttpConnection::connect(address, TIMEOUT)?;
-            while let Some(request) = requests.get(next.fetch_add(1, Ordering::Relaxed)) {
-                // VictoriaLogs closes connections after about two minutes.
-                if !connection.is_open() {
-                    connection = HttpConnection::connect(address, TIMEOUT)?;
-                }
-                send_to(&mut connection, route, request)?;
-            }
-            Ok(())
-        };
         let begun = Instant::now();
-        thread::scope(|scope| {
-            let senders: Vec<_> = (0..CONNECTIONS).map(|_| scope.spawn(sender)).collect();
-            senders.into_iter().try_for_each(|sender| sender.join().expect("a sender does not panic"))
+        send_all(address, requests.len() as u64, |sender, number| {
+            sender.send(route, &requests[usize::try_from(number).map_err(io::Error::other)?])
         })?;
         Ok(begun.elapsed())
     }
 
     /// Waits until the server has flushed and merged by itself; nothing is forced.
-    pub(super) fn wait_flushed(&self, records: u64) -> io::Result<()> {
+    pub(crate) fn wait_flushed(&self, records: u64) -> io::Result<()> {
         if let Process::Outrigger(process) = &self.process {
             wait_until(&format!("{} to write its last part", self.name), || {
                 Ok(read_metric(process, "outrigger_part_records{signal=\"logs\"}")? >= records)
@@ -111,20 +103,12 @@ impl Side {
     }
 
     /// Bytes of records and indexes. The write-ahead log is not among them: it does not grow with what is stored.
-    pub(super) fn stored_bytes(&self) -> io::Result<u64> {
+    pub(crate) fn stored_bytes(&self) -> io::Result<u64> {
         Ok(FilesOf::dir(&self.store)?.bytes())
     }
 
-    /// Syncs before acknowledgements. VictoriaLogs acknowledges from memory.
-    pub(super) fn syncs(&self) -> io::Result<u64> {
-        match &self.process {
-            Process::Outrigger(process) => sync_count(process, Signal::Logs),
-            Process::VictoriaLogs(_) => Ok(0),
-        }
-    }
-
     /// Fails unless an ingestion rule has worked on exactly so many records.
-    pub(super) fn check_rule(&self, rule: &str, records: u64) -> io::Result<()> {
+    pub(crate) fn check_rule(&self, rule: &str, records: u64) -> io::Result<()> {
         let Process::Outrigger(process) = &self.process else { return Ok(()) };
         for (outcome, expected) in [("matched", records), ("failed", 0)] {
             let series =
@@ -138,7 +122,7 @@ impl Side {
     }
 
     /// Opens a connection for queries.
-    pub(super) fn connect(&self) -> io::Result<HttpConnection> {
+    pub(crate) fn connect(&self) -> io::Result<HttpConnection> {
         match &self.process {
             Process::Outrigger(process) => HttpConnection::connect(process.web, TIMEOUT),
             Process::VictoriaLogs(process) => HttpConnection::connect(process.address, TIMEOUT),

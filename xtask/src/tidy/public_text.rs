@@ -1,7 +1,8 @@
-//! What anybody may read: no trace of the machine it was written on, no link that leads nowhere.
+//! What anybody may read: no trace of the machine it was written on, no link that leads nowhere, no figure without its result.
 
 use super::Finding;
 use super::tree::Tree;
+use crate::figures;
 
 /// Beginnings of paths that exist on one machine only. Split, so that this file does not find itself.
 const MACHINE_PATHS: &[&str] = &[
@@ -53,6 +54,19 @@ pub(super) fn links(tree: &Tree) -> Vec<Finding> {
                     findings.push(Finding::at(path, index + 1, format!("`{target}` is not there")));
                 }
             }
+        }
+    }
+    findings
+}
+
+/// The figures of a page are those that `cargo xtask figures` writes.
+pub(super) fn current_figures(tree: &Tree) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for (path, page) in figures::pages(tree) {
+        match figures::render_page(page, tree) {
+            Ok(rendered) if rendered == *page => {}
+            Ok(_) => findings.push(Finding::new(path, "figures differ from bench/results; run `cargo xtask figures`")),
+            Err(reason) => findings.push(Finding::new(path, reason)),
         }
     }
     findings

@@ -65,6 +65,9 @@ fn sound() -> Tree {
     put("Cargo.toml", ROOT);
     put("README.md", "Read [how](docs/HOW.md#start), [all](docs) and [that](https://example.org/x).\n");
     put("docs/HOW.md", "Back to the [start](../README.md).\n");
+    put("docs/SPEED.md", "<!-- figures: speed -->\n\n7.5 s\n\n<!-- end -->\n");
+    put("bench/figures.txt", "\n= speed\n@ logs\n{ingestion > 1} s\n");
+    put("bench/results/logs.txt", "ingestion 7.5\n");
     put(".cargo/config.toml", "[alias]\nxtask = \"run --package xtask --\"\n");
     for (folder, name, dependencies) in [
         ("base/basics", "basics", "thiserror.workspace = true\n"),
@@ -316,6 +319,7 @@ const PLANTS: &[(&str, Plant, &str)] = &[
         File("outrigger/src/client.rs", "//! Client.\nuse crate::commands::Item;\n"),
         "outrigger/src/client.rs",
     ),
+    ("figures are those of the results", Swap("bench/results/logs.txt", "7.5", "9.1"), "docs/SPEED.md"),
     ("no mod.rs", File("base/wal/src/segment/mod.rs", "//! Segments.\n"), "base/wal/src/segment/mod.rs"),
     ("a file says what it is for", File("base/wal/src/segment.rs", "pub struct Segment;\n"), "base/wal/src/segment.rs"),
     ("file names are descriptive", File("base/wal/src/helpers.rs", "//! Helps.\n"), "base/wal/src/helpers.rs"),
