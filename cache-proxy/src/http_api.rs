@@ -42,7 +42,7 @@ const DOCUMENT: Document = Document {
     error_description: "The request was refused. Responses with status 429 or 503 have a Retry-After header.",
 };
 
-static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| routes().into_parts().1);
+static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| routes().into_operations());
 
 /// The API. Clones share everything.
 #[derive(Clone)]
@@ -50,8 +50,8 @@ pub(crate) struct Api(Router);
 
 impl Api {
     pub(crate) fn new(cache: Arc<Cache>, turns: Histogram) -> Api {
-        let router = routes().into_parts().0.fallback(no_route).method_not_allowed_fallback(wrong_method);
-        Api(router.with_state(ApiState { cache, turns }))
+        let router = routes().into_router(&ApiState { cache, turns });
+        Api(router.fallback(no_route).method_not_allowed_fallback(wrong_method))
     }
 
     /// Handles a request that has passed authentication.

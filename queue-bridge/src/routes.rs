@@ -32,8 +32,8 @@ pub(crate) struct Api {
 
 impl Api {
     pub(crate) fn new(state: ApiState) -> Api {
-        let router = table().into_parts().0.fallback(not_found).method_not_allowed_fallback(wrong_method);
-        Api { router: router.with_state(state.clone()), state }
+        let router = table().into_router(&state).fallback(not_found).method_not_allowed_fallback(wrong_method);
+        Api { router, state }
     }
 
     /// Handles one request; never fails, since every failure has a response.
@@ -82,7 +82,7 @@ pub fn openapi_document() -> Value {
         description: "Publish, pull and settle messages over HTTP.",
         error_description: "Why the request failed. 429, 503, 504 and 507 carry `Retry-After`. After 504 the change may have been stored.",
     };
-    document.generate::<ErrorBody>(&table().into_parts().1)
+    document.generate::<ErrorBody>(&table().into_operations())
 }
 
 fn table() -> Routes {

@@ -14,11 +14,13 @@ mod operation;
 pub use document::{Document, parameter_names};
 pub use operation::{Example, Operation};
 
+use crate::tasks::BoxFuture;
 use crate::{Access, Scope};
 use axum::Router;
+use axum::extract::Request;
 use axum::handler::Handler;
 use axum::response::{IntoResponse, Response};
-use axum::routing::{MethodFilter, MethodRouter, on};
+use axum::routing::{MethodFilter, on};
 use bytes::Bytes;
 use http::{StatusCode, header};
 use serde_json::Value;
@@ -30,20 +32,26 @@ pub const JSON: &str = "application/json";
 /// A route table: operations with their handlers. `S` is the state of the handlers.
 pub struct Routes<S> {
     scope: Scope,
-    router: Router<S>,
     operations: Vec<Operation>,
+    /// Each handler with the index of its operation.
+    handlers: Vec<(usize, Box<StatefulHandler<S>>)>,
 }
+
+/// A handler whose type is erased. Otherwise axum's router and services are compiled again for each handler and each state.
+type StatefulHandler<S> = dyn Fn(Request, S) -> BoxFuture<'static, Response> + Send + Sync;
+
+/// A handler that has its state.
+type BoundHandler = dyn Fn(Request) -> BoxFuture<'static, Response> + Send + Sync;
 
 impl<S: Clone + Send + Sync + 'static> Routes<S> {
     /// Creates an empty table. Its operations need `scope` unless they declare otherwise.
     pub fn new(scope: Scope) -> Routes<S> {
-        Routes { scope, router: Router::new(), operations: Vec::new() }
+        Routes { scope, operations: Vec::new(), handlers: Vec::new() }
     }
 
-    /// Routes an operation to its handler. Panics if its method and path are taken.
+    /// Routes an operation to its handler.
     pub fn add<T: 'static>(&mut self, operation: Operation, handler: impl Handler<T, S>) {
-        let method = MethodFilter::try_from(operation.method.clone()).expect("operations have standard methods");
-        self.route(operation, on(method, handler));
+        self.add_erased(operation, Box::new(move |request, state| Box::pin(handler.clone().call(request, state))));
     }
 
     /// Documents an operation that is answered before the request reaches this router.
@@ -60,15 +68,30 @@ impl<S: Clone + Send + Sync + 'static> Routes<S> {
         self.add(operation, move || serve_document(text.clone(), generate));
     }
 
-    /// Splits the table into the router and the input of [`Document::generate`] and [`required_access`].
-    pub fn into_parts(self) -> (Router<S>, Vec<Operation>) {
-        (self.router, self.operations)
+    /// Builds the router, whose handlers get `state`. Panics if two operations have the same method and path.
+    pub fn into_router(self, state: &S) -> Router {
+        let mut router = Router::new();
+        for (index, handler) in self.handlers {
+            let state = state.clone();
+            router = route(router, &self.operations[index], Arc::new(move |request| handler(request, state.clone())));
+        }
+        router
     }
 
-    fn route(&mut self, operation: Operation, handler: MethodRouter<S>) {
-        self.router = std::mem::take(&mut self.router).route(&operation.path, handler);
+    /// Returns the input of [`Document::generate`] and [`required_access`].
+    pub fn into_operations(self) -> Vec<Operation> {
+        self.operations
+    }
+
+    fn add_erased(&mut self, operation: Operation, handler: Box<StatefulHandler<S>>) {
+        self.handlers.push((self.operations.len(), handler));
         self.describe(operation);
     }
+}
+
+fn route(router: Router, operation: &Operation, handler: Arc<BoundHandler>) -> Router {
+    let method = MethodFilter::try_from(operation.method.clone()).expect("operations have standard methods");
+    router.route(&operation.path, on(method, move |request: Request| handler(request)))
 }
 
 /// Returns the access that a request needs, or `None` if no operation has its path.

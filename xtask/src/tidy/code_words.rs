@@ -4,7 +4,6 @@ use super::Finding;
 use super::groups::is_synchronous;
 use super::rust_source::{RustFile, has_phrase};
 use super::tree::Tree;
-use crate::suites::SUITES;
 
 /// What a crate without I/O would reach the world with.
 const WORLD: &[(&str, &str)] = &[
@@ -47,15 +46,14 @@ pub(super) fn no_let_underscore(tree: &Tree) -> Vec<Finding> {
     )
 }
 
-/// A test runs and asserts. Only its named suite is a reason to leave it out of `cargo test`.
+/// A test runs and asserts. Only its named suite is a reason to leave it out of `cargo test`; the default suite checks that name.
 pub(super) fn no_ignored_tests(tree: &Tree) -> Vec<Finding> {
     let files = tree.rust_files();
     let mut findings = with_word(&files, "#[should_panic", "a test asserts what it expects");
-    let marks: Vec<String> = SUITES.iter().map(|suite| format!("#[ignore = \"suite {}\"]", suite.name)).collect();
     for file in &files {
         for number in file.lines_with("#[ignore") {
             let line = file.text.lines().nth(number - 1).unwrap_or_default();
-            if !marks.iter().any(|mark| mark == line.trim()) {
+            if !line.trim().starts_with("#[ignore = \"suite ") {
                 findings.push(Finding::at(&file.path, number, "the only reason to ignore a test is \"suite NAME\""));
             }
         }

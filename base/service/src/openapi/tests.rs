@@ -38,12 +38,12 @@ fn table() -> Routes<()> {
 
 fn document() -> Value {
     Document { title: "Items", description: "", error_description: "Why not." }
-        .generate::<String>(&table().into_parts().1)
+        .generate::<String>(&table().into_operations())
 }
 
 async fn ask(method: Method, path: &str) -> (u16, String) {
     let request = Request::builder().method(method).uri(path).body(axum::body::Body::empty()).unwrap();
-    let (head, body) = table().into_parts().0.call(request).await.unwrap().into_parts();
+    let (head, body) = table().into_router(&()).call(request).await.unwrap().into_parts();
     (head.status.as_u16(), String::from_utf8(body.collect().await.unwrap().to_bytes().to_vec()).unwrap())
 }
 
@@ -101,7 +101,7 @@ fn a_response_field_is_either_nullable_or_optional_and_a_request_field_is_both()
 
 #[test]
 fn a_request_needs_the_access_of_its_operation_and_an_undeclared_path_has_none() {
-    let operations = table().into_parts().1;
+    let operations = table().into_operations();
     let check =
         |method: Method, path: &str, want| assert_eq!(required_access(&operations, &method, path), want, "{path}");
     check(Method::GET, "/items/7", Some(Access::Needs(Scope::Query)));

@@ -109,11 +109,11 @@ pub struct Api {
 impl Api {
     /// Creates the API. `document` generates what `/api/v1/openapi.json` serves: [`document`] of all operations on the port.
     pub fn new(state: ApiState, document: fn() -> Value) -> Api {
-        let [general, of_spans] = query_tables(document).map(|routes| routes.into_parts().0);
+        let [general, of_spans] = query_tables(document);
         let api = grafana_apis::router(state.for_grafana())
-            .merge(general.with_state(state.query.clone()))
-            .merge(of_spans.with_state(state.query.about(Signal::Spans)))
-            .merge(stateful_table().into_parts().0.with_state(state.clone()))
+            .merge(general.into_router(&state.query))
+            .merge(of_spans.into_router(&state.query.about(Signal::Spans)))
+            .merge(stateful_table().into_router(&state))
             .fallback(not_found)
             .method_not_allowed_fallback(wrong_method);
         Api { router: api.clone().merge(mcp::router(state.for_mcp(api))), state: Arc::new(state), document }
@@ -151,8 +151,8 @@ impl Api {
 
 /// Lists all operations of [`Api`] and [`Bridges`](crate::Bridges).
 pub fn operations() -> Vec<Operation> {
-    let [general, of_spans] = query_tables(Value::default).map(|routes| routes.into_parts().1);
-    let all = [general, of_spans, stateful_table().into_parts().1, grafana_apis::operations(), mcp::operations()];
+    let [general, of_spans] = query_tables(Value::default).map(Routes::into_operations);
+    let all = [general, of_spans, stateful_table().into_operations(), grafana_apis::operations(), mcp::operations()];
     all.into_iter().flatten().collect()
 }
 

@@ -22,20 +22,20 @@ use service::openapi::Operation;
 
 /// Creates the router that serves all four APIs.
 pub fn router(state: GrafanaState) -> Router {
-    let [logs, spans] = record_tables().map(|routes| routes.into_parts().0);
-    let [prometheus, native] = metric_tables().map(|routes| routes.into_parts().0);
+    let [logs, spans] = record_tables();
+    let [prometheus, native] = metric_tables();
     prometheus
+        .into_router(&state)
         .method_not_allowed_fallback(async || PrometheusError::wrong_method())
-        .merge(native)
-        .merge(logs.with_state(state.query.about(Signal::Logs)))
-        .merge(spans.with_state(state.query.about(Signal::Spans)))
-        .with_state(state)
+        .merge(native.into_router(&state))
+        .merge(logs.into_router(&state.query.about(Signal::Logs)))
+        .merge(spans.into_router(&state.query.about(Signal::Spans)))
 }
 
 /// Lists the operations of [`router`].
 pub fn operations() -> Vec<Operation> {
-    let records = record_tables().map(|routes| routes.into_parts().1);
-    records.into_iter().chain(metric_tables().map(|routes| routes.into_parts().1)).flatten().collect()
+    let records = record_tables().map(Routes::into_operations);
+    records.into_iter().chain(metric_tables().map(Routes::into_operations)).flatten().collect()
 }
 
 /// Declares the routes about log records, and those about spans.

@@ -78,12 +78,12 @@ impl fmt::Debug for Bodies {
 
 /// Creates the router that serves `/api/mcp`.
 pub fn router(state: McpState) -> Router {
-    table().into_parts().0.method_not_allowed_fallback(only_post).with_state(state)
+    table().into_router(&state).method_not_allowed_fallback(only_post)
 }
 
 /// Lists the operations of [`router`].
 pub fn operations() -> Vec<Operation> {
-    table().into_parts().1
+    table().into_operations()
 }
 
 fn table() -> Routes<McpState> {
