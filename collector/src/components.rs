@@ -184,10 +184,11 @@ pub fn sql_views(
     Ok(Some(statements.join("\n")))
 }
 
-/// Verifies the files of alerting and of dashboards. Gives the name of each, and its number of entries or its damage.
+/// Verifies the files of alerting, dashboards and saved views. Gives the name of each, and its number of entries or its damage.
 pub fn check_alerting_files(disk: &dyn Disk, data_dir: &Path) -> Vec<(&'static str, Result<usize, ReadError>)> {
     let mut files = RuleRegistry::check(disk, data_dir);
     files.push(DashboardStore::check(disk, data_dir));
+    files.push(ViewStore::check(disk, data_dir));
     files
 }
 

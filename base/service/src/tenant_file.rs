@@ -245,6 +245,11 @@ pub fn read<T: Entry>(disk: &dyn Disk, dir: &Path) -> Result<Entries<T>, ReadErr
     bytes.map_or(Some(Entries::new()), |bytes| parse(&bytes)).ok_or(ReadError::MalformedEntry)
 }
 
+/// Verifies the file in a data directory without changing it. Returns its name, and its number of entries or its damage.
+pub fn check<T: Entry>(disk: &dyn Disk, dir: &Path) -> (&'static str, Result<usize, ReadError>) {
+    (T::FILE, read::<T>(disk, dir).map(|all| all.values().map(|entries| entries.len()).sum()))
+}
+
 fn wire_count<T>(all: &Entries<T>) -> u32 {
     u32::try_from(all.values().map(|entries| entries.len()).sum::<usize>()).expect("a file has less than 4 GiB")
 }

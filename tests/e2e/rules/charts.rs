@@ -59,9 +59,15 @@ fn a_dashboard_is_applied_provisioned_exported_and_kept_across_a_kill() {
     wait_for(&json!([[3]]), || read(process.web, &search)["rows"].clone());
     assert_eq!(shared(), first);
 
+    let mut connection = HttpConnection::connect(process.web, DEADLINE).unwrap();
+    let view = json!({ "name": "gifts", "path": "/ui/logs?q=gift" }).to_string();
+    let saved = connection.request("POST", "/api/v1/views", &[("content-type", "application/json")], view.as_bytes());
+    assert_eq!(saved.unwrap().status, 200);
+
     process.kill().unwrap();
     let checked = Command::new(binary_path()).args(["data", "check"]).arg(&plan.data_dir).output().unwrap();
-    assert!(String::from_utf8_lossy(&checked.stdout).contains("dashboards: intact; entries: 1\n"), "{checked:?}");
+    let report = String::from_utf8_lossy(&checked.stdout);
+    assert!(report.contains("dashboards: intact; entries: 1\nviews: intact; entries: 1\n"), "{report}");
     let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     assert!(command(&process, &["dashboards", "show", "Orders"]).contains("order.type:gift"));
     command(&process, &["dashboards", "delete", "Orders"]);

@@ -14,8 +14,7 @@ use basics::{Clock, Disk, TenantName};
 use model::{CollectorId, LabelSet};
 use parking_lot::Mutex;
 use rules::{GroupView, Slo};
-use service::tenant_file;
-use service::tenant_file::{Entry, ReadError, TenantEntries};
+use service::tenant_file::{self, ReadError, TenantEntries};
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -150,16 +149,13 @@ impl RuleRegistry {
 
     /// Verifies those files without changing them. Gives the name of each, and its number of entries or its damage.
     pub fn check(disk: &dyn Disk, dir: &Path) -> Vec<(&'static str, Result<usize, ReadError>)> {
-        fn open_on_disk<T: Entry>(disk: &dyn Disk, dir: &Path) -> (&'static str, Result<usize, ReadError>) {
-            (T::FILE, tenant_file::read::<T>(disk, dir).map(|all| all.values().map(|entries| entries.len()).sum()))
-        }
         vec![
-            open_on_disk::<Silence>(disk, dir),
-            open_on_disk::<crate::saved_rules::SavedRule>(disk, dir),
-            open_on_disk::<SavedSlo>(disk, dir),
-            open_on_disk::<StoredIncident>(disk, dir),
-            open_on_disk::<IncidentRecord>(disk, dir),
-            open_on_disk::<StoredTriage>(disk, dir),
+            tenant_file::check::<Silence>(disk, dir),
+            tenant_file::check::<crate::saved_rules::SavedRule>(disk, dir),
+            tenant_file::check::<SavedSlo>(disk, dir),
+            tenant_file::check::<StoredIncident>(disk, dir),
+            tenant_file::check::<IncidentRecord>(disk, dir),
+            tenant_file::check::<StoredTriage>(disk, dir),
         ]
     }
 

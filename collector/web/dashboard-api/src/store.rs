@@ -97,8 +97,7 @@ impl DashboardStore {
 
     /// Verifies that file without changing it. Returns its name, and its number of dashboards or its damage.
     pub fn check(disk: &dyn Disk, dir: &Path) -> (&'static str, Result<usize, ReadError>) {
-        let all = tenant_file::read::<SavedDashboard>(disk, dir);
-        (SavedDashboard::FILE, all.map(|all| all.values().map(|entries| entries.len()).sum()))
+        tenant_file::check::<SavedDashboard>(disk, dir)
     }
 
     /// The saved dashboards, for sharing them with other collectors.

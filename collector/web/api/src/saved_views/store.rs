@@ -8,7 +8,7 @@
 use crate::limits::{VIEW_NAME_CHARS_MAX, VIEW_PATH_BYTES_MAX, VIEWS_BYTES_MAX, VIEWS_PER_TENANT_MAX};
 use basics::{ByteReader, Disk, ErrorClass, StateFormat, StateLayout, TenantName};
 use service::ApiError;
-use service::tenant_file::{Entry, TenantEntries, TenantFile, put_text};
+use service::tenant_file::{self, Entry, ReadError, TenantEntries, TenantFile, put_text};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -110,6 +110,11 @@ impl ViewStore {
     /// Reads `dir/views`. A missing file means that nothing was saved.
     pub fn open(disk: Arc<dyn Disk>, dir: &Path) -> ViewStore {
         ViewStore(Arc::new(TenantFile::open(disk, dir)))
+    }
+
+    /// Verifies that file without changing it. Returns its name, and its number of views or its damage.
+    pub fn check(disk: &dyn Disk, dir: &Path) -> (&'static str, Result<usize, ReadError>) {
+        tenant_file::check::<View>(disk, dir)
     }
 
     /// The views, for sharing them with other collectors.
