@@ -90,13 +90,31 @@ fn find_figure(address: &str, tree: &Tree) -> Result<String, &'static str> {
         }
         [_, contexts @ .., text, column] => {
             let lines = matching_lines(result, contexts, text);
-            match column.parse() {
+            let figure = match column.parse() {
                 Ok(position) => median_number(&lines, position),
                 Err(_) => cell(&lines, column),
-            }
+            };
+            figure.map(rounded)
         }
         _ => Err("it names no line"),
     }
+}
+
+/// Rounds a number to three digits, because runs differ in the second. `4466.4` becomes `4,470`, and `0.50` stays.
+fn rounded(figure: String) -> String {
+    let Ok(number) = figure.parse::<f64>() else { return figure };
+    let digits = figure.trim_start_matches(['0', '.']).replace('.', "");
+    if digits.len() <= 3 {
+        return figure;
+    }
+    let number: f64 = format!("{number:.2e}").parse().unwrap_or(number);
+    let mut text = number.to_string();
+    if number >= 1000.0 {
+        for position in (1..=text.len() - 3).rev().step_by(3) {
+            text.insert(position, ',');
+        }
+    }
+    text
 }
 
 /// A line of a result file.

@@ -31,7 +31,7 @@ fn render(template: &str, result: &str) -> String {
 #[test]
 fn figures_come_from_cells_and_from_the_median_of_lines() {
     assert_eq!(render("{embedded > | GET | > Outrigger} and {proxy > GET > Outrigger}", RESULT), "1.50 and 7.00");
-    assert_eq!(render("@ cache > round > Redis\n{2} µs on {machine}", RESULT), "11.80 µs on AMD EPYC, 2 cores");
+    assert_eq!(render("@ cache > round > Redis\n{2} µs on {machine}", RESULT), "11.8 µs on AMD EPYC, 2 cores");
 }
 
 #[test]
@@ -40,6 +40,13 @@ fn a_figure_that_is_missing_or_ambiguous_is_an_error() {
     assert_eq!(render("{proxy > GET > Redis}", RESULT), "there is no such column");
     assert_eq!(render("{GET and SET > Redis}", RESULT), "the cell is empty");
     assert_eq!(render("{Valkey > 1}", RESULT), "no line matches");
+}
+
+#[test]
+fn figures_are_rounded_to_three_digits() {
+    let figures = ["0.50", "0.835", "1.337", "819.8", "999.7", "4466.4", "358905", "1234567"];
+    let rounded = figures.map(|figure| rounded(figure.to_owned()));
+    assert_eq!(rounded, ["0.50", "0.835", "1.34", "820", "1,000", "4,470", "359,000", "1,230,000"]);
 }
 
 #[test]
