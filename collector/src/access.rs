@@ -77,6 +77,8 @@ fn advice_for(path: &str) -> &'static str {
         .any(|prefix| path.starts_with(prefix))
     {
         "the URL of a Tempo data source must end in /tempo"
+    } else if ["/v1/log", "/v1/trace", "/v1/span", "/v1/metric"].iter().any(|prefix| path.starts_with(prefix)) {
+        "OTLP's paths are /v1/logs, /v1/traces and /v1/metrics, on port 4318 by default"
     } else if path.starts_with("/v1/") {
         "this is a collector; the cache-proxy has its own port, 7071 by default"
     } else if path.starts_with("/api/v1/queue/") {

@@ -9,5 +9,5 @@ pub use codecs::log_file::{
 pub use codecs::otlp::response::{PartialSuccess, Status};
 pub use codecs::translation::RequestBuilder;
 pub use ingest_rules::{Rule, RuleCount, ShownFields, shown_logs};
-pub use model::{Present, SHUTDOWN_KEY, Signal, Zone};
+pub use model::{Pipe, Present, SHUTDOWN_KEY, Signal, Zone};
 pub use search_lang::{parse_pipeline, parse_time};

@@ -6,14 +6,16 @@ use crate::client::times::TimesArgs;
 use crate::failure::Failure;
 use crate::output::follow_up::FollowUp;
 use crate::output::query_result::shown;
+use crate::output::records::View;
 use crate::output::response::note_completeness;
 use crate::output::{explain, nothing};
 use crate::terminal::text::json_line;
-use crate::terminal::{columns, note, print};
+use crate::terminal::{note, print};
 use api_types::no_results::Nothing;
 use api_types::search::{QueryRecords, QueryResponse, QueryTable, SearchResponse};
 use basics::Clock;
 use basics::quantity::parse_duration;
+use collector::client::Signal;
 use serde_json::{Value, json};
 use service::SystemClock;
 
@@ -24,6 +26,7 @@ pub(crate) struct LogQuery<'a> {
     pub(crate) limit: Option<usize>,
     pub(crate) is_json: bool,
     pub(crate) is_explained: bool,
+    pub(crate) view: View,
 }
 
 /// Tells whether a `|` begins a pipe, and is not part of a word or in quotes. A query with an error counts, so that the error is
@@ -39,8 +42,11 @@ impl LogQuery<'_> {
         let client = ApiClient::from_connection(&connection.resolve(), "/api/v1/logs/query")?;
         let response = client.post(&self.body(), self.query).await.inspect_err(|_| self.suggest_metrics())?;
         let response: QueryResponse = decode(response)?;
-        let columns = columns();
-        let text = if self.is_json { json_lines(&response, columns.is_some()) } else { shown(&response, columns) };
+        let text = if self.is_json {
+            json_lines(&response, self.view.columns.is_some())
+        } else {
+            shown(&response, self.query, Signal::Logs, &self.view)
+        };
         print(&text)?;
         note_completeness(response.completeness());
         if matches!(&response, QueryResponse::Table(table) if table.summary.approximate) {

@@ -1,7 +1,8 @@
 //! The commands as one product: ranges and zones work alike on all, and a command that is printed reaches the same data.
 
 use crate::calls::{now_ns, resource};
-use crate::endings::stopped_cleanly;
+use crate::endings::{start_ready, stopped_cleanly};
+use crate::tokens::{Token, new_token, write_tokens};
 use basics::Timestamp;
 use serde_json::{Value, json};
 use std::process::{Command, Output, Stdio};
@@ -16,21 +17,29 @@ const STATEMENT: &str = "select id\n\tfrom invoices where name = 'it''s'";
 struct Shop {
     process: OutriggerProcess,
     time: Timestamp,
-    _dir: tempfile::TempDir,
+    token: Token,
+    dir: tempfile::TempDir,
 }
 
 impl Shop {
     fn start() -> Shop {
         let dir = tempfile::tempdir().unwrap();
-        let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
+        let token = new_token("kim", "ingest,query,admin", &["blog", "shop"]);
+        let tokens = dir.path().join("tokens.yaml");
+        write_tokens(&tokens, &[&token]);
+        std::fs::write(dir.path().join("kim's token"), &token.secret).unwrap();
+        let more_yaml = format!("security: {}\n", json!({ "token_file": tokens }));
+        let process = start_ready(&ProcessPlan { more_yaml, ..ProcessPlan::in_dir(dir.path()) });
         let time = (now_ns() - 3 * HOUR_NS) / 1_000_000_000 * 1_000_000_000 + 123_456_789;
-        let shop = Shop { process, time: Timestamp(time.try_into().unwrap()), _dir: dir };
+        let shop = Shop { process, time: Timestamp(time.try_into().unwrap()), token, dir };
         shop.send_span(time, 1);
         let stack = "java.io.IOException: gone\n\tat shop.Pay.charge(Pay.java:7)";
-        let record = json!({
+        let mut record = json!({
             "timeUnixNano": time.to_string(), "severityNumber": 17, "body": { "stringValue": "charge failed" },
             "attributes": attributes(&[("exception.type", "java.io.IOException"), ("exception.stacktrace", stack)]),
         });
+        let latitude = json!({ "key": "latitude", "value": { "doubleValue": 37.566_535_012_34 } });
+        record["attributes"].as_array_mut().unwrap().push(latitude);
         let logs = json!([{ "resource": resource("pay"), "scopeLogs": [{ "logRecords": [record] }] }]);
         shop.send("/v1/logs", &json!({ "resourceLogs": logs }));
         testkit::eventually("the span and the record are stored", || {
@@ -51,13 +60,19 @@ impl Shop {
 
     fn send(&self, path: &str, request: &Value) {
         let mut connection = HttpConnection::connect(self.process.otlp_http, DEADLINE).unwrap();
-        let headers = [("content-type", "application/json"), ("x-scope-orgid", "shop")];
+        let bearer = format!("Bearer {}", self.token.secret);
+        let headers = [("content-type", "application/json"), ("authorization", &bearer), ("x-scope-orgid", "shop")];
         let response = connection.request("POST", path, &headers, request.to_string().as_bytes()).unwrap();
         assert_eq!(response.status, 200, "{}", response.text());
     }
 
+    fn command(&self, words: &str) -> String {
+        let dir = self.dir.path().display();
+        format!("outrigger {words} --url http://{} --tenant shop --token-file \"{dir}/kim's token\"", self.process.web)
+    }
+
     fn run(&self, words: &str) -> Output {
-        paste(&format!("outrigger {words} --url http://{} --tenant shop", self.process.web))
+        paste(&self.command(words))
     }
 
     #[track_caller]
@@ -111,6 +126,26 @@ fn a_range_in_local_time_selects_the_same_data_in_every_command() {
 }
 
 #[test]
+fn a_duration_without_its_unit_deletes_nothing() {
+    let shop = Shop::start();
+    let refused = shop.run("delete logs '*' --since 30 --dry-run");
+    assert_eq!(refused.status.code(), Some(64));
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("with its unit"), "{refused:?}");
+    let refused = shop.run("silence add Down --start 2h --for 1h --reason work");
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("write +2h"), "{refused:?}");
+    stopped_cleanly(shop.process);
+}
+
+#[test]
+fn a_mark_has_the_environment_that_is_named() {
+    let shop = Shop::start();
+    shop.printed("mark retired --service pay --shutdown --environment production");
+    let marks = "logs outrigger.shutdown=true --environment production";
+    testkit::eventually("the mark is stored", || shop.printed(marks).contains("retired"));
+    stopped_cleanly(shop.process);
+}
+
+#[test]
 fn times_are_printed_in_the_zone_and_rounded() {
     let shop = Shop::start();
     let second = shop.in_seoul(0);
@@ -118,7 +153,7 @@ fn times_are_printed_in_the_zone_and_rounded() {
         let printed = shop.printed(&format!("{command} --since 4h --tz Asia/Seoul"));
         assert!(printed.contains(&format!("{second}{time} ")), "{printed}");
     }
-    let logs = format!("outrigger logs --since 4h --url http://{} --tenant shop", shop.process.web);
+    let logs = shop.command("logs --since 4h");
     let printed = stdout(&paste(&format!("OUTRIGGER_TZ=Asia/Seoul {logs}")));
     assert!(
         printed.starts_with(&second) && printed.ends_with("\n        at shop.Pay.charge(Pay.java:7)\n"),
@@ -127,6 +162,9 @@ fn times_are_printed_in_the_zone_and_rounded() {
     assert_eq!(paste(&format!("OUTRIGGER_TZ=Seoul {logs}")).status.code(), Some(64));
     let average = shop.printed("traces '* | stats avg(duration)' --since 4h");
     assert_eq!(average.lines().last(), Some("44ms"));
+    let grouped = shop.printed("logs '* | stats avg(latitude) as mean by latitude' --since 4h");
+    let row: Vec<&str> = grouped.lines().last().unwrap().split_whitespace().collect();
+    assert!(row.contains(&"37.56653501234") && row.contains(&"37.567"), "{grouped}");
     stopped_cleanly(shop.process);
 }
 

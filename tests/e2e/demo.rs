@@ -156,6 +156,10 @@ mod suite_properties {
         let ids: Vec<&str> = listed.lines().skip(1).filter_map(|line| line.split(' ').next()).collect();
         let services: BTreeSet<&str> = ids.iter().filter_map(|id| id.split('-').next()).collect();
         assert_eq!((ids.len(), services), (3, BTreeSet::from(["cart", "payment", "stock"])), "{listed}");
+        for line in listed.lines().skip(1) {
+            let minutes: u32 = line.split_whitespace().nth(4).unwrap().trim_end_matches('m').parse().unwrap();
+            assert!(minutes < 12, "an incident outlasts its fault:\n{listed}");
+        }
         assert!(run(&format!("outrigger incident show {} --url http://{web}", ids[0])).contains(" ended "));
         let findings = run(&format!("outrigger findings --url http://{web}"));
         assert_eq!(findings.matches("\n  outrigger ").count(), 3, "{findings}");

@@ -15,7 +15,7 @@ use std::collections::{BTreeSet, HashMap};
 pub const UNNAMED_SERVICE: &str = "unknown_service";
 /// The resource attribute that names the service of a proxy, where the proxy's `service.name` is another one.
 pub const PROXIED_SERVICE_KEY: &str = "outrigger.service";
-/// The attribute of a log record, usually a mark, that says that its service stops on purpose.
+/// The attribute of a mark that says that its service stops on purpose.
 pub const SHUTDOWN_KEY: &str = "outrigger.shutdown";
 
 /// The resource attribute with the kind of the object that an event of Kubernetes is about.

@@ -18,6 +18,7 @@ const SINCE_DEFAULT: &str = "1h";
 pub(crate) struct TimesArgs {
     /// How far back to look, such as 15m or 7d, or a start as in --start [default: 1h]
     #[arg(long, value_name = "TIME", allow_hyphen_values = true, conflicts_with = "start", help_heading = zone::HEADING)]
+    #[arg(value_parser = check_since)]
     since: Option<String>,
     /// Start of the time range (inclusive): -2h, 12:00, yesterday, a date, or RFC 3339
     #[arg(long, value_name = "TIME", allow_hyphen_values = true, help_heading = zone::HEADING)]
@@ -71,6 +72,14 @@ pub(crate) fn since_help(default: &str) -> String {
     format!("How far back to look, such as 15m or 7d, or a start as in --start [default: {default}]")
 }
 
+/// Refuses what is neither a duration nor a time. The collector would read `30` as a second in 1970, and select all data.
+fn check_since(text: &str) -> Result<String, &'static str> {
+    if !is_duration(text) && timestamp(text, Zone::default()).is_err() {
+        return Err("expected a duration with its unit, such as 30m or 7d, or a time, such as 12:00");
+    }
+    Ok(text.to_owned())
+}
+
 /// A typed time as a parameter. One that cannot be read stays, and the collector's error names its parameter.
 pub(crate) fn moment(text: &str) -> String {
     if is_duration(text) {
@@ -89,6 +98,14 @@ pub(crate) fn timestamp(text: &str, zone: Zone) -> Result<Timestamp, Failure> {
     parse_time(text, present).ok_or_else(|| {
         Failure::usage(format!("{text:?} is not a time; write it as 22:00, '2026-12-24 22:00' or 2026-12-24T13:00:00Z"))
     })
+}
+
+/// Like [`timestamp`], for a time that usually lies ahead. There `2h` would be misread as two hours ago.
+pub(crate) fn upcoming_timestamp(text: &str, zone: Zone) -> Result<Timestamp, Failure> {
+    if parse_duration(text.trim()).is_ok() {
+        return Err(Failure::usage(format!("{text:?} is not a time; write +{text} for that long from now")));
+    }
+    timestamp(text, zone)
 }
 
 /// How long ago a typed time was, such as `5400s`. A duration stays as it is.

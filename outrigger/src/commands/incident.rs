@@ -11,6 +11,7 @@ use crate::config::OutriggerConfig;
 use crate::failure::Failure;
 use crate::output::response::JsonArgs;
 use crate::output::table::Table;
+use crate::output::times::second_from_text;
 use crate::plural::counted;
 use crate::server::credentials::Credentials;
 use crate::server::start;
@@ -94,8 +95,9 @@ pub(crate) async fn run(command: IncidentCommand) -> Result<(), Failure> {
 }
 
 async fn show(ShowArgs { target, output, connection }: ShowArgs) -> Result<(), Failure> {
-    // An id ends with the second at which its incident began.
-    let id = target.to_str().filter(|text| text.rsplit_once('-').is_some_and(|(_, end)| end.parse::<u64>().is_ok()));
+    // An id has the second at which its incident began: `cart-1799216195`, or `cart-1799216195-production`.
+    let is_second = |piece: &str| piece.len() == 10 && piece.parse::<u64>().is_ok();
+    let id = target.to_str().filter(|text| text.split('-').any(is_second));
     if let Some(id) = id
         && !target.exists()
     {
@@ -209,10 +211,12 @@ fn described(summary: &IncidentSummary, last_row: Option<(&str, &String)>) -> St
         counted(spans, "span"),
         counted(samples, "sample")
     );
-    let lines = [("about", about), ("time", &format!("{start} to {end}")), ("content", &content), ("masked", &masked)];
+    let time = format!("{} to {}", second_from_text(start), second_from_text(end));
+    let lines = [("about", about), ("time", &time), ("content", &content), ("masked", &masked)];
     let alerts = alerts.iter().map(|alert| {
         let name = alert.labels.get("alertname").map_or("", String::as_str);
-        format!("{name}, {} to {}", alert.since, alert.until.as_deref().unwrap_or("the end"))
+        let until = second_from_text(alert.until.as_deref().unwrap_or("the end"));
+        format!("{name}, {} to {until}", second_from_text(&alert.since))
     });
     let alerts: Vec<String> = alerts.collect();
     let lines = lines.into_iter().chain(alerts.iter().map(|alert| ("alert", alert)));

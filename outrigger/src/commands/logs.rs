@@ -75,14 +75,21 @@ enum Color {
 
 /// Runs the command until it is done or its output is closed.
 pub(crate) async fn run(args: LogsArgs) -> Result<(), Failure> {
-    if let Some(format) = args.format {
-        return export::run(&args, format).await;
-    }
-    if !args.follow && log_query::has_pipes(&args.query) {
+    if log_query::has_pipes(&args.query) {
+        if args.follow || args.format.is_some() {
+            return Err(Failure::usage(
+                "--follow and --format take no pipes; use --json for the result, or quote | to search for it"
+                    .to_owned(),
+            ));
+        }
+        let view = view_for(&args);
         let LogsArgs { query, times, limit, output, explain, connection, .. } = &args;
-        return LogQuery { query, times, limit: *limit, is_json: output.json, is_explained: *explain }
+        return LogQuery { query, times, limit: *limit, is_json: output.json, is_explained: *explain, view }
             .run(connection)
             .await;
+    }
+    if let Some(format) = args.format {
+        return export::run(&args, format).await;
     }
     refuse_no_records(&args)?;
     let limit = args.limit.unwrap_or(LIMIT_DEFAULT);

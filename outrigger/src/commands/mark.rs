@@ -32,11 +32,13 @@ pub(crate) async fn run(args: MarkArgs) -> Result<(), Failure> {
         body["shutdown"] = json!(true);
     }
     let time = args.time.map(|time| timestamp(&time, zone::chosen().unwrap_or_default())).transpose()?;
-    for (key, value) in [("service", args.service), ("time", time.map(|time| time.to_string()))] {
+    let time = time.map(|time| time.to_string());
+    let connection = args.connection.resolve();
+    for (key, value) in [("service", args.service), ("time", time), ("environment", connection.environment.clone())] {
         if let Some(value) = value {
             body[key] = json!(value);
         }
     }
-    ApiClient::from_connection(&args.connection.resolve(), "/api/v1/marks")?.post(&body, "").await?;
+    ApiClient::from_connection(&connection, "/api/v1/marks")?.post(&body, "").await?;
     crate::terminal::print("marked\n")
 }

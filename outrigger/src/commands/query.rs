@@ -4,7 +4,9 @@ use crate::client::connection::ConnectionArgs;
 use crate::client::times::TimesArgs;
 use crate::failure::Failure;
 use crate::log_query::LogQuery;
+use crate::output::records::View;
 use crate::output::response::JsonArgs;
+use crate::terminal::columns;
 
 /// Search with pipes: 'level>=warn | stats count() as n by service | sort by n desc'.
 #[derive(Debug, clap::Args)]
@@ -28,5 +30,6 @@ pub(crate) struct QueryArgs {
 /// `outrigger query`
 pub(crate) async fn run(args: QueryArgs) -> Result<(), Failure> {
     let QueryArgs { query, times, limit, output, explain, connection } = &args;
-    LogQuery { query, times, limit: *limit, is_json: output.json, is_explained: *explain }.run(connection).await
+    let view = View::plain(columns());
+    LogQuery { query, times, limit: *limit, is_json: output.json, is_explained: *explain, view }.run(connection).await
 }

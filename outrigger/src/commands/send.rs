@@ -50,7 +50,7 @@ const STOP_WITHIN: Duration = Duration::from_secs(5);
 
 /// Load log files or a pipe, or follow files with -f. Times, levels and stack traces are recognised.
 #[derive(Debug, clap::Args)]
-#[command(mut_arg("json", |json| json.requires("dry_run")))]
+#[command(mut_arg("json", |json| json.requires("dry_run").help("With --dry-run, print the records as JSON")))]
 pub(crate) struct SendArgs {
     /// Files of log lines or of OTLP requests in JSON, tar archives, or quoted patterns such as 'logs/*.log'; gzip and zstd
     /// are decompressed; - is standard input

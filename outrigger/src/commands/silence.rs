@@ -2,7 +2,7 @@
 
 use crate::client::api::{ApiClient, decode};
 use crate::client::connection::ConnectionArgs;
-use crate::client::times::timestamp;
+use crate::client::times::upcoming_timestamp;
 use crate::failure::Failure;
 use crate::output::response::JsonArgs;
 use crate::output::times::second;
@@ -105,9 +105,9 @@ async fn add(args: AddArgs) -> Result<(), Failure> {
     let zone = zone::chosen().unwrap_or_else(zone::local);
     let body = json!({
         "matchers": args.matchers.iter().map(|text| parse_matcher(text)).collect::<Vec<_>>(),
-        "start": args.start.as_deref().map(|time| timestamp(time, zone)).transpose()?.map(Time::new),
+        "start": args.start.as_deref().map(|time| upcoming_timestamp(time, zone)).transpose()?.map(Time::new),
         "for": args.duration,
-        "until": args.until.as_deref().map(|time| timestamp(time, zone)).transpose()?.map(Time::new),
+        "until": args.until.as_deref().map(|time| upcoming_timestamp(time, zone)).transpose()?.map(Time::new),
         "repeat": schedule(&args, zone)?,
         "reason": args.reason,
         "by": args.by.or_else(|| std::env::var("USER").ok()),

@@ -10,6 +10,7 @@ use crate::failure::Failure;
 use crate::output::follow_up::FollowUp;
 use crate::output::nothing;
 use crate::output::query_result::shown;
+use crate::output::records::View;
 use crate::output::response::{JsonArgs, print};
 use crate::output::table::table;
 use crate::output::times::millisecond;
@@ -19,6 +20,7 @@ use crate::plural::counted;
 use crate::terminal::{columns, note};
 use api_types::search::QueryResponse;
 use api_types::traces::{TraceSummary, Traces};
+use collector::client::Signal;
 use serde_json::json;
 
 /// Find traces by any of their spans: 'service:cart duration>250ms status:error'.
@@ -57,7 +59,8 @@ pub(crate) async fn run(args: TracesArgs) -> Result<(), Failure> {
         let response: QueryResponse = decode(&json)?;
         // A `|` may also be inside quotes. Then the query has no pipe, and the user wants traces after all.
         if !matches!(response, QueryResponse::WithoutPipes(_)) {
-            return print(&json, args.output.json, |_| shown(&response, columns()));
+            let view = View::plain(columns());
+            return print(&json, args.output.json, |_| shown(&response, &args.query, Signal::Spans, &view));
         }
     }
     let mut parameters = args.times.parameters();

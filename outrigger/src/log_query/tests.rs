@@ -1,10 +1,14 @@
 use super::*;
+
+fn plain(response: &QueryResponse, columns: Option<usize>) -> String {
+    shown(response, "", Signal::Logs, &View::plain(columns))
+}
 use crate::terminal::text::fitted;
 use crate::tests::fixtures::{no_results, response};
 
 #[track_caller]
 fn check(json: Value, columns: Option<usize>, want: &[&str]) {
-    let text = shown(&response(json), columns);
+    let text = plain(&response(json), columns);
     assert_eq!(text.lines().collect::<Vec<_>>(), want);
 }
 
@@ -37,17 +41,17 @@ fn a_table_without_values_is_followed_by_the_reason() {
 fn a_table_fits_the_terminal() {
     let json = json!({ "columns": ["pattern", "count"], "rows": [["x".repeat(50), 1]] });
     check(json.clone(), Some(20), &["pattern        count", "xxxxxxxxxxxx…      1"]);
-    assert_eq!(shown(&response(json.clone()), None).lines().nth(1).map(str::len), Some(57), "elsewhere nothing is cut");
+    assert_eq!(plain(&response(json.clone()), None).lines().nth(1).map(str::len), Some(57), "elsewhere nothing is cut");
 }
 
 #[test]
 fn a_cell_of_any_length_is_shown_whole_or_fits() {
     let long = "x".repeat(400_000);
     let json = json!({ "columns": ["body", "n"], "rows": [[long, 1], ["short", 2]] });
-    let text = shown(&response(json.clone()), None);
+    let text = plain(&response(json.clone()), None);
     let lines: Vec<&str> = text.lines().collect();
     assert!(lines[1] == format!("{long}  1") && lines[2].len() < 300, "{} {}", lines[1].len(), lines[2].len());
-    assert!(shown(&response(json.clone()), Some(80)).lines().all(|line| line.chars().count() <= 80));
+    assert!(plain(&response(json.clone()), Some(80)).lines().all(|line| line.chars().count() <= 80));
     assert_eq!(fitted("a", 100_000).len(), 100_000);
 }
 
@@ -62,7 +66,7 @@ fn what_a_sender_wrote_cannot_command_the_terminal_in_a_table() {
 #[test]
 fn records_show_what_pipes_made_of_them() {
     let record = json!({ "time": "2026-11-24T10:30:00Z", "body": "x", "attributes": { "a": 1 }, "fields": { "b": 2 } });
-    let text = shown(&response(json!({ "records": [record] })), None);
+    let text = plain(&response(json!({ "records": [record] })), None);
     assert!(text.ends_with("x a=1 b=2\n"), "{text}");
 }
 

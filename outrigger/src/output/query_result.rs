@@ -1,20 +1,21 @@
 //! Renders the result of a query with pipes, as a table or as records.
 
-use super::records::{Palette, View};
+use super::records::View;
 use super::table::Table;
 use super::times::{millisecond, second};
 use super::values::{rounded_duration, rounded_number};
 use api_types::search::QueryResponse;
-use basics::Timestamp;
+use basics::{Clock, Timestamp};
+use collector::client::{Pipe, Present, Signal, parse_pipeline};
 use serde_json::Value;
+use service::SystemClock;
 use service::json::Time;
 
-/// The readable form: a table, or one record per line.
-pub(crate) fn shown(response: &QueryResponse, columns: Option<usize>) -> String {
+/// The readable form of the response to `query`: a table, or one record per line.
+pub(crate) fn shown(response: &QueryResponse, query: &str, signal: Signal, view: &View) -> String {
     if let QueryResponse::Table(result) = response {
-        return table(&result.columns, &result.rows, columns);
+        return table(&result.columns, &result.rows, &rounded_columns(query, signal), view.columns);
     }
-    let view = View { palette: Palette::Plain, columns, shows_bodies: false };
     let mut out = String::new();
     for record in response.records() {
         let mut record = record.clone();
@@ -30,17 +31,36 @@ pub(crate) fn shown(response: &QueryResponse, columns: Option<usize>) -> String 
     out
 }
 
-pub(crate) fn table(names: &[String], rows: &[Vec<Value>], columns: Option<usize>) -> String {
+/// Names the columns that are statistics or durations. Logged values are not rounded, so that a search finds them.
+fn rounded_columns(query: &str, signal: Signal) -> Vec<String> {
+    let present = Present { signal, ..Present::from(SystemClock::new().now()) };
+    let pipes = parse_pipeline(query, present).map(|(_, pipes)| pipes).unwrap_or_default();
+    let mut names = Vec::new();
+    if signal == Signal::Spans {
+        names.push("duration".to_owned());
+    }
+    for pipe in pipes {
+        if let Pipe::Stats { columns, .. } = pipe {
+            names.extend(
+                columns.into_iter().map(|column| column.name.map_or_else(|| column.function.name(), String::from)),
+            );
+        }
+    }
+    names
+}
+
+fn table(names: &[String], rows: &[Vec<Value>], rounded: &[String], columns: Option<usize>) -> String {
     let numeric = (0..names.len()).filter(|index| {
         let mut cells = rows.iter().filter_map(|row| row.get(*index)).filter(|cell| !cell.is_null()).peekable();
         cells.peek().is_some() && cells.all(Value::is_number)
     });
-    let rows = rows.iter().map(|row| names.iter().zip(row).map(|(name, value)| cell_text(name, value)));
+    let rows = rows.iter().map(|row| names.iter().zip(row).map(|(name, value)| cell_text(name, value, rounded)));
     Table::new(rows).header(names).align_right(numeric).fit(columns).to_string()
 }
 
-/// The text of a cell in the column `name`, rounded for people.
-fn cell_text(name: &str, value: &Value) -> String {
+/// The text of a cell in the column `name`.
+fn cell_text(name: &str, value: &Value, rounded: &[String]) -> String {
+    let is_rounded = rounded.iter().any(|column| column == name);
     match value {
         Value::Null => "-".to_owned(),
         Value::String(text)
@@ -53,8 +73,9 @@ fn cell_text(name: &str, value: &Value) -> String {
                 second(Time::new(time))
             }
         }
-        Value::String(text) => rounded_duration(text),
-        Value::Number(number) => rounded_number(number),
+        Value::String(text) if is_rounded => rounded_duration(text),
+        Value::String(text) => text.clone(),
+        Value::Number(number) if is_rounded => rounded_number(number),
         other => other.to_string(),
     }
 }

@@ -37,6 +37,11 @@ pub(crate) struct View {
 }
 
 impl View {
+    /// A view without colours and bodies.
+    pub(crate) fn plain(columns: Option<usize>) -> View {
+        View { palette: Palette::Plain, columns, shows_bodies: false }
+    }
+
     /// Appends a record and a newline.
     pub(crate) fn render(&self, record: &Value, out: &mut String) {
         let time = millisecond_from_text(field_text(record, "time"));

@@ -14,6 +14,11 @@ pub(crate) fn second(time: Time) -> String {
     wall_time + &offset
 }
 
+/// Like [`second`], for a time in RFC 3339. Any other text stays.
+pub(crate) fn second_from_text(text: &str) -> String {
+    Timestamp::parse_rfc3339(text).map_or_else(|| text.to_owned(), |time| second(Time::new(time)))
+}
+
 /// A time to the millisecond, for what is listed in the order of time.
 pub(crate) fn millisecond(time: Timestamp) -> String {
     let (wall_time, offset) = split(time, zone::chosen().unwrap_or_default());

@@ -249,7 +249,7 @@ mod suite_network {
         let clock = "TZ=UTC FAKETIME='@2027-01-01 04:00:00' FAKETIME_DONT_FAKE_MONOTONIC=1";
         let clock = format!("{clock} LD_PRELOAD='{}'", faketime_library().display());
         let server = serve(&machines, A, &format!("{clock} outrigger"));
-        machines.run(A, &format!("{clock} {save}"), "2027-01-01T03:00:00Z to 2027-01-01T03:30:00Z");
+        machines.run(A, &format!("{clock} {save}"), "2027-01-01T12:00:00+09:00 to 2027-01-01T12:30:00+09:00");
         server.interrupt();
     }
 

@@ -36,6 +36,9 @@ struct Mark {
     /// The service that it applies to.
     #[serde(default)]
     service: Option<String>,
+    /// The deployment environment that it applies to.
+    #[serde(default)]
+    environment: Option<String>,
     /// In RFC 3339; the current time by default.
     #[serde(default)]
     time: Option<String>,
@@ -121,11 +124,12 @@ fn record(mark: &Mark) -> Result<String, String> {
             .ok_or_else(|| format!("{time:?} is not a time such as 2026-12-24T18:00:00Z"))?;
         record["timeUnixNano"] = json!(time.0.to_string());
     }
-    let attributes: Vec<_> = mark
-        .service
-        .iter()
-        .map(|service| json!({ "key": "service.name", "value": { "stringValue": service } }))
-        .collect();
+    let mut attributes = Vec::new();
+    for (key, value) in [("service.name", &mark.service), (model::ENVIRONMENT_KEYS[0], &mark.environment)] {
+        if let Some(value) = value {
+            attributes.push(json!({ "key": key, "value": { "stringValue": value } }));
+        }
+    }
     let logs = json!([{ "logRecords": [record] }]);
     Ok(json!({ "resourceLogs": [{ "resource": { "attributes": attributes }, "scopeLogs": logs }] }).to_string())
 }

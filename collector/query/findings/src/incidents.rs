@@ -30,7 +30,7 @@ pub struct Incident {
     pub finding: String,
     /// When its earliest finding began.
     pub since: Timestamp,
-    /// When the last one ended; `None` while any continues.
+    /// When its faults ended; `None` while any finding continues.
     pub until: Option<Timestamp>,
     /// The other services that suffer from it.
     pub affects: Vec<Box<str>>,
@@ -176,7 +176,10 @@ fn has_fault(group: &[RelatedFinding]) -> bool {
 
 fn incident(mut group: Vec<RelatedFinding>) -> (Incident, Vec<Finding>) {
     add_logged_errors(&mut group);
-    let earliest = fault_time(&group).map_or(Timestamp::MIN, |faults| faults.start.saturating_sub(AFTERMATH));
+    // A symptom may also occur long before or after the faults, for another reason.
+    let faults = fault_time(&group).unwrap_or(TimeRange::ALL);
+    let earliest = faults.start.saturating_sub(AFTERMATH);
+    let latest = faults.end.saturating_add(AFTERMATH);
     let id = tracked_in(&group).map(str::to_owned);
     // Rank the findings, with harm as the tie-breaker. The service of the first one is the suspect.
     let ranks: Vec<_> = group
@@ -212,12 +215,14 @@ fn incident(mut group: Vec<RelatedFinding>) -> (Incident, Vec<Finding>) {
         .map(Finding::since)
         .filter(|since| *since >= earliest)
         .fold(findings[0].since(), Timestamp::min);
+    let ends: Option<Vec<Timestamp>> = findings.iter().map(Finding::until).collect();
+    let until = ends.map(|ends| ends.iter().copied().filter(|end| *end <= latest).fold(ends[0], Timestamp::max));
     let id = id.unwrap_or_else(|| format!("{service}-{}", since.0.div_euclid(1_000_000_000)));
     let incident = Incident {
         severity: findings.iter().map(Finding::severity).max().unwrap_or(Severity::Info),
         title: findings[0].headline(),
         finding: findings[0].id().to_owned(),
-        until: findings.iter().map(Finding::until).collect::<Option<Vec<_>>>().and_then(|ends| ends.into_iter().max()),
+        until,
         id,
         service,
         environment: None,

@@ -16,7 +16,7 @@ use basics::Timestamp;
 use executor::QueryError;
 use insights::grid::CELLS;
 use insights::query_text::equals;
-use model::{Peer, PeerKind, SHUTDOWN_KEY, SpanKind, TimeRange};
+use model::{Environment, Peer, PeerKind, SHUTDOWN_KEY, SpanKind, TimeRange};
 use record_store::Snapshot;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -35,8 +35,8 @@ const DROP_PART_MAX: f64 = 0.4;
 /// A silence is this many times as long as the usual pauses.
 /// An earlier pause that comes within this factor counts as a precedent.
 const PAUSES_TIMES: f64 = 3.0;
-/// A shutdown is marked at most this long before the last request, which leaves the time to drain.
-const SHUTDOWN_NOTICE: Duration = Duration::from_secs(5 * 60);
+/// A shutdown is marked at most this long before or after the last request. With a longer time, a mark could hide an outage.
+const SHUTDOWN_NOTICE: Duration = Duration::from_secs(60);
 /// Requests that are looked at to learn who sends them.
 const SENDERS_SAMPLED: usize = 50;
 
@@ -101,11 +101,22 @@ fn is_marked_as_shutdown(
     logs: &Snapshot,
     fault: &Fault,
 ) -> Result<bool, QueryError> {
-    let query = format!("{} {SHUTDOWN_KEY}=true", equals("service", &fault.service));
+    // Callers that still send to the service do not expect it to be gone.
+    if fault.detail.as_ref().is_some_and(|detail| detail.kind == DetailKind::Sent && detail.value > 0.0) {
+        return Ok(false);
+    }
+    let query = format!("{} event_name=mark {SHUTDOWN_KEY}=true", equals("service", &fault.service));
     let start = fault.since.saturating_sub(SHUTDOWN_NOTICE);
-    let end = fault.until.unwrap_or(context.request.range.end);
-    let marks = count_matches(context, logs, &query, TimeRange { start, end })?;
-    Ok(marks.is_some_and(|(count, _)| count > 0))
+    let end = fault.since.saturating_add(SHUTDOWN_NOTICE);
+    // A mark that names no environment applies to all.
+    let unnamed = logs.in_environment(Some(&Environment(Environment::NONE.into())));
+    for logs in [logs, &unnamed] {
+        let marks = count_matches(context, logs, &query, TimeRange { start, end })?;
+        if marks.is_some_and(|(count, _)| count > 0) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// The seconds of each cell. A long time in which nothing was received does not count, unless it lasts until now.

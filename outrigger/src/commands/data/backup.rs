@@ -12,6 +12,7 @@ use super::{archive, data_dir, files};
 use crate::client::connection::ConnectionArgs;
 use crate::config::ConfigArgs;
 use crate::failure::Failure;
+use crate::output::follow_up::shell_word;
 use crate::plural::counted;
 use basics::{Disk, OsDisk};
 use clap::Args;
@@ -73,7 +74,8 @@ pub(crate) async fn backup(args: BackupArgs) -> Result<(), Failure> {
     let to = args.to.display();
     warn_of_evicted(&args.to, &format!("on {to}"));
     crate::terminal::print(&format!(
-        "backed up {from} to {to}: {contents}; to use the backup, run `outrigger --data-dir {to}`\n"
+        "backed up {from} to {to}: {contents}; to use the backup, run `outrigger --data-dir {}`\n",
+        shell_word(&args.to.to_string_lossy())
     ))
 }
 
@@ -122,7 +124,7 @@ fn refuse_among_data(to: &Path, data_dir: &Path) -> Result<(), Failure> {
 
 fn refuse_used(to: &Path) -> Result<(), Failure> {
     if to.extension().is_some_and(|extension| extension == "tar") {
-        let to = to.display();
+        let to = shell_word(&to.to_string_lossy());
         return Err(Failure::usage(format!(
             "{to} would be a directory; for an archive, run `outrigger data backup - > {to}`"
         )));

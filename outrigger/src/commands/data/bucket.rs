@@ -86,6 +86,7 @@ pub(crate) async fn fetch(args: FetchArgs) -> Result<(), Failure> {
 
 fn warn_of_loss(name: &str, since: Option<String>, objects: u64) {
     if let Some(since) = since {
+        let since = crate::output::times::second_from_text(&since);
         eprintln!("warning: data that {name} acknowledged after {since} is lost unless it reached the bucket");
     }
     if objects > 0 {

@@ -189,7 +189,7 @@ async fn list(args: ListArgs) -> Result<(), Failure> {
     }
     if !detected.is_empty() {
         note(
-            "`detected` and `ended` incidents were found by a search, and notified no one: they are minor, new, or in imported data",
+            "`detected` and `ended` incidents were found by a search, notified no one, and cannot be changed: they are minor, new, or in imported data",
         );
     }
     Ok(())

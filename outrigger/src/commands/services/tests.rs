@@ -17,7 +17,7 @@ fn a_table_shows_shares_of_errors_beside_their_number() {
 fn services_whose_names_are_near_are_reported() {
     let nothing = json!({ "near": [{ "asked": "chekout", "found": "checkout" }, { "asked": "chekout", "found": "check\u{1b}[2J" }, { "asked": "chekout", "found": "*chekout*" }] });
     let told = near_services(Some(&no_results(nothing))).unwrap();
-    assert!(told.ends_with("similar names: checkout, check\\u{1b}[2J; try: outrigger services 'checkout'"), "{told}");
+    assert!(told.ends_with("similar names: checkout, check\\u{1b}[2J; try: outrigger services checkout"), "{told}");
     assert_eq!(near_services(Some(&no_results(json!({ "near": [] })))), None);
     assert_eq!(near_services(None), None);
 }

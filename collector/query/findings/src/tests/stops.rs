@@ -138,12 +138,14 @@ fn a_service_whose_shutdown_is_marked_is_not_found_silent() {
     let scene = |marked: &'static str, at: i64| {
         Scene::new(ENDS, |second| {
             let search = in_trace(2, (second < BEGINS).then(|| request("search", "GET /", 5)));
-            let mark = (second == at).then(|| with(line(marked, 1, 9, "retired"), model::SHUTDOWN_KEY, "true"));
+            let mark = model::Record { event_name: "mark".into(), ..line(marked, 1, 9, "retired") };
+            let mark = (second == at).then(|| with(mark, model::SHUTDOWN_KEY, "true"));
             search.chain(mark).chain([request("shop", "GET /", 5)]).collect()
         })
     };
-    scene("search", BEGINS - 60).check_calm();
+    scene("search", BEGINS - 30).check_calm();
     scene("search", BEGINS + 30).check_calm();
-    scene("search", BEGINS - 600).check("search: no requests handled");
+    scene("search", BEGINS - 120).check("search: no requests handled");
+    scene("search", BEGINS + 120).check("search: no requests handled");
     scene("shop", BEGINS).check("search: no requests handled");
 }

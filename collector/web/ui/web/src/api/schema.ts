@@ -1428,6 +1428,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/marks": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Marks an event, such as a deployment, on all charts */
+        post: operations["add_mark"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/metadata": {
         parameters: {
             query?: never;
@@ -5326,6 +5343,10 @@ export interface components {
             result: components["schemas"]["LokiVolumeOverTime"][];
             /** @constant */
             resultType: "matrix";
+        };
+        /** @description The response body. */
+        Marked: {
+            marked: boolean;
         };
         /** @description How often a masking rule matched. */
         MaskedCount: {
@@ -11309,6 +11330,59 @@ export interface operations {
             401: components["responses"]["Error"];
             403: components["responses"]["Error"];
             413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    add_mark: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /**
+                     * @description The deployment environment that it applies to.
+                     * @default null
+                     */
+                    environment?: string | null;
+                    /**
+                     * @description The service that it applies to.
+                     * @default null
+                     */
+                    service?: string | null;
+                    /**
+                     * @description Says that the service stops on purpose, so that its silence is no finding.
+                     * @default false
+                     */
+                    shutdown?: boolean;
+                    /** @description What happened, such as `checkout 1.8.2`. */
+                    text: string;
+                    /**
+                     * @description In RFC 3339; the current time by default.
+                     * @default null
+                     */
+                    time?: string | null;
+                };
+            };
+        };
+        responses: {
+            /** @description The mark is stored, as a log record with the event name `mark`. */
+            201: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Marked"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            429: components["responses"]["Error"];
             503: components["responses"]["Error"];
         };
     };
