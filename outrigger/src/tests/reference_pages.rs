@@ -16,7 +16,8 @@ This page lists every command and option. You get the same text from `outrigger 
 
 ## Common options
 
-These options work alike on every command that has them. `--until` is another name for `--end`. For `outrigger cache`, `--url` is that of the
+These options work alike on every command that has them. The time range is `--since`, `--start` and `--end`, and the connection is the options from
+`--url` to `--tz`. `--until` is another name for `--end`. For `outrigger cache`, `--url` is that of the
 cache-proxy (`http://127.0.0.1:7071`, or `OUTRIGGER_CACHE_URL`), and the token needs the scope `cache`. For `outrigger queue`, it is that of the
 queue-bridge (`http://127.0.0.1:7072`, or `OUTRIGGER_QUEUE_URL`), and the scope is `queue`.
 ";
@@ -24,7 +25,7 @@ queue-bridge (`http://127.0.0.1:7072`, or `OUTRIGGER_QUEUE_URL`), and the scope 
 const WITHOUT_COMMAND: &str = "
 ## outrigger
 
-Without a command, `outrigger` starts the collector, the cache-proxy and the queue-bridge on localhost.
+Without a command, `outrigger` starts the collector, the cache-proxy and the queue-bridge on localhost. It takes the options of `outrigger collector`, and:
 ";
 
 const API_INTRODUCTION: &str = r#"# HTTP API
@@ -70,10 +71,14 @@ fn escaped(text: &str) -> String {
         .join("`")
 }
 
-fn table(header: &str, rows: impl Iterator<Item = [String; 2]>) -> String {
-    let cell = |text: String| escaped(&text).replace('|', "\\|").replace('\n', " ");
-    let rows: String = rows.map(|row| format!("| {} |\n", row.map(cell).join(" | "))).collect();
-    if rows.is_empty() { rows } else { format!("\n| {header} | Description |\n|---|---|\n{rows}") }
+/// Lists names with their descriptions.
+fn list(rows: impl Iterator<Item = [String; 2]>) -> String {
+    let mut text = String::new();
+    for [name, description] in rows {
+        let separator = if description.is_empty() { "" } else { ": " };
+        text += &format!("- {name}{separator}{}\n", escaped(&description).replace('\n', " "));
+    }
+    if text.is_empty() { text } else { format!("\n{text}") }
 }
 
 fn option(argument: &Arg) -> [String; 2] {
@@ -83,11 +88,13 @@ fn option(argument: &Arg) -> [String; 2] {
         let values: Vec<_> =
             argument.get_possible_values().iter().map(|value| format!("`{}`", value.get_name())).collect();
         sentences.extend((!values.is_empty()).then(|| format!("One of {}", values.join(", "))));
-        sentences.extend(argument.get_default_values().iter().map(|value| format!("Default: `{}`", value.display())));
+        let defaults = argument.get_default_values().iter().filter(|value| !value.is_empty());
+        sentences.extend(defaults.map(|value| format!("Default: `{}`", value.display())));
     }
     sentences.extend(argument.get_env().map(|name| format!("Environment: `{}`", name.display())));
     let short = argument.get_short().map(|letter| format!("`-{letter}`, ")).unwrap_or_default();
-    [format!("{short}`{argument}`"), sentences.join(". ")]
+    let required = if argument.is_required_set() && !argument.is_positional() { " (required)" } else { "" };
+    [format!("{short}`{argument}`{required}"), sentences.join(". ")]
 }
 
 /// The rows that many commands or endpoints have. A page explains them once, and elsewhere only names them.
@@ -106,16 +113,16 @@ impl CommonRows {
         CommonRows(common.into_iter().map(|(row, _)| row).collect())
     }
 
-    /// A table of the other rows, and the names of the common ones.
-    fn table(&self, header: &str, rows: Vec<[String; 2]>) -> String {
+    /// Names the common rows under a label, and lists the others.
+    fn section(&self, label: &str, rows: Vec<[String; 2]>) -> String {
         let (common, own): (Vec<_>, Vec<_>) = rows.into_iter().partition(|row| self.0.contains(row));
         let names: Vec<String> = common.into_iter().map(|[name, _]| name).collect();
-        let also = if names.is_empty() {
-            String::new()
-        } else {
-            format!("\nCommon {}s: {}.\n", header.to_lowercase(), names.join(", "))
-        };
-        table(header, own.into_iter()) + &also
+        match (names.is_empty(), own.is_empty()) {
+            (true, true) => String::new(),
+            (true, false) => format!("\n{label}:\n{}", list(own.into_iter())),
+            (false, true) => format!("\n{label}: {}.\n", names.join(", ")),
+            (false, false) => format!("\n{label}: {}, and:\n{}", names.join(", "), list(own.into_iter())),
+        }
     }
 }
 
@@ -136,9 +143,9 @@ fn command_sections(path: &str, command: &Command, common: &[[String; 2]]) -> St
     let level = "#".repeat(2 + path.matches(' ').count());
     let about = escaped(&command.get_long_about().or(command.get_about()).unwrap().to_string());
     let mut text = format!("\n{level} {path}\n\n{about}\n");
-    if !command.has_subcommands() {
-        let examples = command.get_after_help().map(|text| format!("\n\n{text}")).unwrap_or_default();
-        text += &format!("\n```text\n{}{examples}\n```\n", command.clone().render_usage());
+    if let Some(help) = command.get_after_help() {
+        let examples: String = help.to_string().lines().skip(1).map(|line| format!("{}\n", line.trim())).collect();
+        text += &format!("\n```text\n{examples}```\n");
     }
     // The bridges' texts for these two are in the introduction.
     let is_explained = |argument: &&Arg| {
@@ -146,12 +153,14 @@ fn command_sections(path: &str, command: &Command, common: &[[String; 2]]) -> St
             || (is_common(argument) && ["url", "token_file"].contains(&argument.get_id().as_str()))
     };
     let (shared, own): (Vec<&Arg>, Vec<&Arg>) = shown_arguments(command).partition(is_explained);
-    text += &table("Option", own.into_iter().map(option));
-    let kinds = [("end", "time range"), ("json", "`--json`"), ("url", "connection and zone")];
+    text += &list(own.into_iter().map(option));
+    let kinds = [("end", "time range"), ("json", "`--json`"), ("url", "connection")];
     let kinds = kinds.iter().filter(|(id, _)| shared.iter().any(|argument| argument.get_id() == id));
-    let kinds: Vec<&str> = kinds.map(|(_, kind)| *kind).collect();
+    let mut kinds: Vec<String> = kinds.map(|(_, kind)| (*kind).to_owned()).collect();
+    let of_server = shared.iter().filter(|argument| !is_common(argument)).filter_map(|argument| argument.get_long());
+    kinds.extend(of_server.map(|name| format!("`--{name}`")));
     if !kinds.is_empty() {
-        text += &format!("\n[Common options](#common-options): {}.\n", kinds.join(", "));
+        text += &format!("\n[Also](#common-options): {}.\n", kinds.join(", "));
     }
     for subcommand in below(command) {
         text += &command_sections(&format!("{path} {}", subcommand.get_name()), subcommand, common);
@@ -187,19 +196,26 @@ fn endpoints(document: &Value) -> String {
     }
     let rows = by_subject.values().flatten().flat_map(|(_, operation)| inputs(document, operation)).flatten();
     let common = CommonRows::new(rows, 3);
-    let mut text = table("Common parameter or body field", common.0.iter().cloned());
+    let mut text = "\nSeveral endpoints share these parameters and body fields:\n".to_owned();
+    text += &list(common.0.iter().filter(|[_, description]| !description.is_empty()).cloned());
     for (subject, operations) in by_subject {
         let (initial, rest) = subject.split_at(1);
         text += &format!("\n### {}{rest}\n", initial.to_uppercase());
+        // The endpoints for logs and for spans often have the same description, and then share a section.
+        let mut sections: Vec<(Vec<String>, String)> = Vec::new();
         for (name, operation) in operations {
             let paragraphs = ["summary", "description"].iter().filter_map(|key| operation[key].as_str());
-            let paragraphs: String = paragraphs.map(|text| format!("\n{}\n", escaped(text))).collect();
+            let mut body: String = paragraphs.map(|text| format!("\n{}\n", escaped(text))).collect();
             let [parameters, fields] = inputs(document, operation);
-            text += &format!(
-                "\n#### `{name}`\n{paragraphs}{}{}",
-                common.table("Parameter", parameters),
-                common.table("Body field", fields)
-            );
+            body += &common.section("Parameters", parameters);
+            body += &common.section("Body", fields);
+            match sections.iter_mut().find(|(_, known)| *known == body) {
+                Some((names, _)) => names.push(name),
+                None => sections.push((vec![name], body)),
+            }
+        }
+        for (names, body) in sections {
+            text += &format!("\n#### `{}`\n{body}", names.join("`, `"));
         }
     }
     text
@@ -219,9 +235,10 @@ fn the_cli_reference_has_every_command() {
     let mut root = definition();
     root.build();
     let logs = root.find_subcommand("logs").unwrap();
-    let common: Vec<_> = shown_arguments(logs).filter(|argument| is_common(argument)).map(option).collect();
-    let mut text = format!("{CLI_INTRODUCTION}{}{WITHOUT_COMMAND}", table("Option", common.iter().cloned()));
-    text += &table("Option", shown_arguments(&root).map(option));
+    let mut common: Vec<_> = shown_arguments(logs).filter(|argument| is_common(argument)).map(option).collect();
+    common.extend(shown_arguments(root.find_subcommand("collector").unwrap()).map(option));
+    let mut text = format!("{CLI_INTRODUCTION}{}{WITHOUT_COMMAND}", list(common.iter().cloned()));
+    text += &list(shown_arguments(&root).map(option).filter(|row| !common.contains(row)));
     for (title, names) in GROUPS {
         text += &format!("\n## {title}\n");
         for name in names {
