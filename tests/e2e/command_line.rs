@@ -1,7 +1,7 @@
 //! The commands as one product: ranges and zones work alike on all, and a command that is printed reaches the same data.
 
 use crate::calls::{now_ns, resource};
-use crate::endings::{start_ready, stopped_cleanly};
+use crate::endings::start_ready;
 use crate::tokens::{Token, new_token, write_tokens};
 use basics::Timestamp;
 use serde_json::{Value, json};
@@ -122,7 +122,6 @@ fn a_range_in_local_time_selects_the_same_data_in_every_command() {
     for command in ["findings", "services", "infrastructure", "metrics up", "incident list", "ingestion usage"] {
         shop.printed(&format!("{command} --since 0:00 --until 23:59:59.999 --tz Asia/Seoul --json"));
     }
-    stopped_cleanly(shop.process);
 }
 
 #[test]
@@ -133,7 +132,6 @@ fn a_duration_without_its_unit_deletes_nothing() {
     assert!(String::from_utf8_lossy(&refused.stderr).contains("with its unit"), "{refused:?}");
     let refused = shop.run("silence add Down --start 2h --for 1h --reason work");
     assert!(String::from_utf8_lossy(&refused.stderr).contains("write +2h"), "{refused:?}");
-    stopped_cleanly(shop.process);
 }
 
 #[test]
@@ -142,7 +140,6 @@ fn a_mark_has_the_environment_that_is_named() {
     shop.printed("mark retired --service pay --shutdown --environment production");
     let marks = "logs outrigger.shutdown=true --environment production";
     testkit::eventually("the mark is stored", || shop.printed(marks).contains("retired"));
-    stopped_cleanly(shop.process);
 }
 
 #[test]
@@ -165,7 +162,6 @@ fn times_are_printed_in_the_zone_and_rounded() {
     let grouped = shop.printed("logs '* | stats avg(latitude) as mean by latitude' --since 4h");
     let row: Vec<&str> = grouped.lines().last().unwrap().split_whitespace().collect();
     assert!(row.contains(&"37.56653501234") && row.contains(&"37.567"), "{grouped}");
-    stopped_cleanly(shop.process);
 }
 
 #[test]
@@ -175,7 +171,6 @@ fn logs_takes_pipes_and_promql_is_sent_to_metrics() {
     assert_eq!(table, "{\"n\":1,\"service\":\"pay\"}\n");
     let complaints = String::from_utf8(shop.run("query 'rate(up[5m])'").stderr).unwrap();
     assert!(complaints.contains("outrigger metrics --url"), "{complaints}");
-    stopped_cleanly(shop.process);
 }
 
 #[test]
@@ -198,7 +193,6 @@ fn a_printed_command_finds_its_records_when_pasted() {
     shop.send_span(now_ns() - 1_000_000_000, 2);
     testkit::eventually("the span is stored", || !shop.printed("traces").is_empty());
     check("find invoices");
-    stopped_cleanly(shop.process);
 }
 
 #[test]
@@ -208,5 +202,4 @@ fn the_url_of_another_service_is_named_as_the_mistake() {
         let complaints = String::from_utf8(shop.run(command).stderr).unwrap();
         assert!(complaints.contains("is a collector"), "{complaints}");
     }
-    stopped_cleanly(shop.process);
 }

@@ -160,7 +160,18 @@ mod suite_properties {
             let minutes: u32 = line.split_whitespace().nth(4).unwrap().trim_end_matches('m').parse().unwrap();
             assert!(minutes < 12, "an incident outlasts its fault:\n{listed}");
         }
-        assert!(run(&format!("outrigger incident show {} --url http://{web}", ids[0])).contains(" ended "));
+        for id in &ids {
+            let shown = run(&format!("outrigger incident show {id} --url http://{web}"));
+            assert!(shown.contains(" ended "), "{shown}");
+            assert!(run(shown.lines().last().unwrap()).contains(id.split('-').next().unwrap()), "{shown}");
+        }
+        // No incident of the last hour has this id, as when the range of the list was another.
+        let (service, second) = ids[0].split_once('-').unwrap();
+        let moved = second.parse::<i64>().unwrap() + 5;
+        assert!(run(&format!("outrigger incident show {service}-{moved} --url http://{web}")).contains(service));
+        let mut ack = std::process::Command::new(testkit::outrigger_process::binary_path());
+        let refused = ack.args(["incident", "ack", ids[0], "--url", &format!("http://{web}")]).output().unwrap();
+        assert!(String::from_utf8_lossy(&refused.stderr).contains("never opened"), "{refused:?}");
         let findings = run(&format!("outrigger findings --url http://{web}"));
         assert_eq!(findings.matches("\n  outrigger ").count(), 3, "{findings}");
         crate::counted::check_past_hour(&process);

@@ -212,8 +212,9 @@ fn a_data_directory_whose_restore_was_interrupted_takes_no_data() {
 }
 
 #[test]
-fn a_check_of_a_directory_without_data_does_not_pass() {
+fn a_check_of_a_directory_with_other_files_does_not_pass() {
     let dir = tempfile::tempdir().unwrap();
+    fs::create_dir(dir.path().join("photos")).unwrap();
     let output = outrigger(dir.path(), &["data", "check", "."]);
     assert_eq!(output.status.code(), Some(64), "{}", all_printed(&output));
 }

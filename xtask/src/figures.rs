@@ -83,11 +83,9 @@ fn find_figure(address: &str, tree: &Tree) -> Result<String, &'static str> {
         return Err("the result is from a trial or from a debug build");
     }
     match steps.as_slice() {
-        [_, .., "machine"] => {
-            let machine =
-                result.lines().find_map(|line| line.strip_prefix("machine: ")).ok_or("it names no machine")?;
-            Ok(machine.split(", ").take(2).collect::<Vec<_>>().join(", "))
-        }
+        [_, .., "machine"] => machine(result).map(|(processor, cores)| format!("{processor}, {cores} cores")),
+        [_, .., "processor"] => machine(result).map(|(processor, _)| processor.to_owned()),
+        [_, .., "cores"] => machine(result).map(|(_, cores)| cores.to_owned()),
         [_, contexts @ .., text, column] => {
             let lines = matching_lines(result, contexts, text);
             let figure = match column.parse() {
@@ -98,6 +96,13 @@ fn find_figure(address: &str, tree: &Tree) -> Result<String, &'static str> {
         }
         _ => Err("it names no line"),
     }
+}
+
+/// Reads the processor and the number of cores from `machine: AMD EPYC, 2 cores, …`.
+fn machine(result: &str) -> Result<(&str, &str), &'static str> {
+    let line = result.lines().find_map(|line| line.strip_prefix("machine: "));
+    let start = line.and_then(|line| line.split_once(" cores")).map(|(start, _)| start);
+    start.and_then(|start| start.split_once(", ")).ok_or("it names no machine")
 }
 
 /// Rounds a number to three digits, because runs differ in the second. `4466.4` becomes `4,470`, and `0.50` stays.

@@ -29,6 +29,11 @@ pub(crate) struct TimesArgs {
 }
 
 impl TimesArgs {
+    /// The range between two times.
+    pub(crate) fn between(start: Timestamp, end: Timestamp) -> TimesArgs {
+        TimesArgs { since: None, start: Some(start.to_string()), end: Some(end.to_string()) }
+    }
+
     /// Whether `--since` or `--start` was given.
     pub(crate) fn has_start(&self) -> bool {
         self.since.is_some() || self.start.is_some()

@@ -55,8 +55,16 @@ pub(crate) fn explained(mut error: clap::Error, words: &[String]) -> clap::Error
 }
 
 /// What people type for a command whose name is not similar enough for the parser to suggest it.
-const OTHER_NAMES: [(&str, &str); 4] =
-    [("backup", "data backup"), ("restore", "data restore"), ("search", "logs"), ("spans", "traces")];
+const OTHER_NAMES: [(&str, &str); 8] = [
+    ("backup", "data backup"),
+    ("restore", "data restore"),
+    ("search", "logs"),
+    ("serve", "collector"),
+    ("spans", "traces"),
+    ("status", "doctor"),
+    ("tail", "logs -f"),
+    ("version", "--version"),
+];
 
 /// Options of other tools that are conditions in our query language.
 const CONDITIONS: [&str; 8] = ["level", "severity", "service", "app", "host", "trace-id", "trace_id", "span-id"];

@@ -95,9 +95,7 @@ pub(crate) async fn run(command: IncidentCommand) -> Result<(), Failure> {
 }
 
 async fn show(ShowArgs { target, output, connection }: ShowArgs) -> Result<(), Failure> {
-    // An id has the second at which its incident began: `cart-1799216195`, or `cart-1799216195-production`.
-    let is_second = |piece: &str| piece.len() == 10 && piece.parse::<u64>().is_ok();
-    let id = target.to_str().filter(|text| text.split('-').any(is_second));
+    let id = target.to_str().filter(|text| detected::start_in_id(text).is_some());
     if let Some(id) = id
         && !target.exists()
     {

@@ -352,7 +352,7 @@ const PLANTS: &[(&str, Plant, &str)] = &[
     ),
     (
         "no test is switched off",
-        Append("base/wal/src/log/tests.rs", "#[ignore = \"suite flaky\"]\nfn b() {}"),
+        Append("base/wal/src/log/tests.rs", "#[ignore = \"flaky\"]\nfn b() {}"),
         "base/wal/src/log/tests.rs",
     ),
     (

@@ -67,6 +67,7 @@ fn field<'r>(record: &'r ShownFields, wanted: &str) -> &'r str {
 #[test]
 fn a_rule_is_read_as_people_type_it() {
     let name = "결제 서비스의 상태 확인 요청에서 나온 스팬은 모두 버린다";
-    let rules = compile(&format!("{{ name: {name}, query: '*', signal: spans, steps: [drop: TRUE] }}"), Signal::Spans);
+    let rules =
+        compile(&format!("{{ name: {name}, query: health, signal: spans, steps: [drop: TRUE] }}"), Signal::Spans);
     assert_eq!(&*rules[0].name, name);
 }

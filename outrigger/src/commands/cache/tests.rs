@@ -25,7 +25,7 @@ fn a_completed_command_is_one_line() {
         "time": "2026-12-22T20:31:05.123456789Z", "service": "shop", "command": "get", "key": "user:7", "outcome": "hit",
         "took_us": 250, "left_out": 12,
     });
-    let want = "... 12 more\n20:31:05.123456  shop          GET       hit            0.250ms  user:7\n";
+    let want = "... 12 more\n20:31:05.123  shop          GET       hit            0.250ms  user:7\n";
     assert_eq!(tail_text(&decode(seen).unwrap()), want);
     assert!(!tail_text(&TailLine { key: "a\u{1b}[2J".to_owned(), ..TailLine::default() }).contains('\u{1b}'));
 }

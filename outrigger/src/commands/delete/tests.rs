@@ -28,7 +28,10 @@ fn a_mistyped_option_is_no_query() {
 #[test]
 fn the_request_says_what_the_words_say() {
     let body = body_from_args(&args(&["user:7", "--start", "-2h", "--end", "2026-11-24", "--dry-run"]));
-    assert_eq!(body, json!({ "q": "user:7", "dry_run": true, "partial": false, "start": "-2h", "end": "2026-11-24" }));
+    assert_eq!(
+        body,
+        json!({ "q": "user:7", "dry_run": true, "partial": false, "start": "-2h", "end": "2026-11-24T00:00:00Z" })
+    );
     let body = body_from_args(&args(&["*", "--yes", "--in-steps"]));
     assert_eq!(body, json!({ "q": "*", "dry_run": false, "partial": true }));
 }

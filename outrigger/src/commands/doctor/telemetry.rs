@@ -65,7 +65,9 @@ fn has_received(accounts: &[Account], signal: &str) -> bool {
 
 /// Records by service.
 async fn counts(connection: &Connection, path: &str, since: &str) -> Result<BTreeMap<String, u64>, String> {
-    let query = "* | stats count() as records by service";
+    // A mark is no sender's record, and often has no service.
+    let filter = if path.contains("/logs/") { "NOT event_name=mark" } else { "*" };
+    let query = &format!("{filter} | stats count() as records by service");
     let client = ApiClient::from_connection(connection, path).map_err(|failure| failure.message)?;
     let response = client.post(&json!({ "q": query, "since": since }), query).await;
     let table: QueryTable = response.and_then(decode).map_err(|failure| failure.message)?;

@@ -109,7 +109,7 @@ fn an_incident_is_one_block_unless_its_symptoms_are_requested() {
     found["patterns"][0]["incident"] = json!("payment-1");
     found["incidents"] = json!([{
         "id": "payment-1", "service": "payment", "severity": "critical", "title": "", "finding": "failure:payment",
-        "since": "2026-12-22T03:07:12.250Z", "until": null, "affects": [],
+        "since": "2026-12-22T03:07:12.250Z", "until": null, "affects": [], "is_open": false,
     }]);
     let brief = shown(&response(found.clone()), false);
     assert!(

@@ -11,9 +11,15 @@ use api_types::findings::{Findings, Incident};
 use api_types::incidents::TrackedIncident;
 use basics::Timestamp;
 use service::json::Time;
+use std::time::Duration;
 
 /// The most findings of each kind that the API returns.
 const FINDINGS_MAX: usize = 50;
+/// An incident is searched for this long before and after the time in its id.
+const SEARCHED_AROUND: Duration = Duration::from_secs(30 * 60);
+/// Two searches may differ this much about the start of one incident.
+const START_TOLERANCE: Duration = Duration::from_secs(2 * 60);
+const NANOS_PER_SECOND: i64 = 1_000_000_000;
 
 /// Finds the incidents of the range, by default the last hour, that are not among the tracked ones.
 pub(super) async fn find(
@@ -31,6 +37,34 @@ pub(super) async fn find(
     incidents
         .retain(|found| !found.is_open && !found.is_dismissed && !tracked.iter().any(|known| is_same(known, found)));
     Ok(incidents)
+}
+
+/// Finds the incident with this id. Without a range, it is looked for in the last hour, and then around the time in its id.
+pub(super) async fn find_by_id(
+    connection: &Connection,
+    times: &TimesArgs,
+    id: &str,
+) -> Result<Option<Incident>, Failure> {
+    let found = find(connection, times, &[]).await?.into_iter().find(|incident| incident.id == id);
+    if found.is_some() || times.has_start() {
+        return Ok(found);
+    }
+    let Some(began) = start_in_id(id) else { return Ok(None) };
+    let around = TimesArgs::between(began.saturating_sub(SEARCHED_AROUND), began.saturating_add(SEARCHED_AROUND));
+    // Another range can move the start, and with it the id, by a little.
+    let second = (began.0 / NANOS_PER_SECOND).to_string();
+    let is_meant = |incident: &Incident| {
+        let since = incident.since.timestamp();
+        let is_near = since.since(began).max(began.since(since)) <= START_TOLERANCE;
+        is_near && incident.id.replace(&(since.0 / NANOS_PER_SECOND).to_string(), &second) == id
+    };
+    Ok(find(connection, &around, &[]).await?.into_iter().find(is_meant))
+}
+
+/// Reads the second at which an incident began from an id such as `cart-1799216195` or `cart-1799216195-production`.
+pub(super) fn start_in_id(id: &str) -> Option<Timestamp> {
+    let second: i64 = id.rsplit('-').filter(|piece| piece.len() == 10).find_map(|piece| piece.parse().ok())?;
+    second.checked_mul(NANOS_PER_SECOND).map(Timestamp)
 }
 
 /// The word for it in a list.

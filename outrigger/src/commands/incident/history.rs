@@ -18,7 +18,7 @@ use api_types::silences::AddedSilence;
 use basics::Timestamp;
 use serde_json::{Value, json};
 use service::json::Time;
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 const PATH: &str = "/api/v1/incidents";
 
@@ -104,7 +104,23 @@ impl Target {
     /// Sends a change, with its author added to `body`.
     async fn post(&self, path: &str, mut body: Value) -> Result<Value, Failure> {
         body["by"] = json!(self.by.clone().or_else(|| std::env::var("USER").ok()));
-        ApiClient::from_connection(&self.connection.resolve(), path)?.post(&body, "").await
+        match ApiClient::from_connection(&self.connection.resolve(), path)?.post(&body, "").await {
+            Ok(response) => Ok(response),
+            Err(failure) => Err(self.explained(failure).await),
+        }
+    }
+
+    /// Replaces the failure of a change if the incident is one that the list shows, but that was never opened.
+    async fn explained(&self, failure: Failure) -> Failure {
+        if !failure.message.contains("incident has this id") {
+            return failure;
+        }
+        let found = detected::find_by_id(&self.connection.resolve(), &TimesArgs::default(), &self.id).await;
+        let tracked = get(&self.connection.resolve(), PATH, &[("id", self.id.clone())], "").await;
+        if !matches!(found, Ok(Some(_))) || !tracked.is_ok_and(|list| list["total"] == 0) {
+            return failure;
+        }
+        Failure::usage("this incident was found by a search and never opened, so it cannot be changed".to_owned())
     }
 
     async fn change(&self, action: &str, done: &str) -> Result<(), Failure> {
@@ -141,7 +157,8 @@ async fn silence(target: &Target, duration: &str, reason: &str) -> Result<(), Fa
     let found = get(&target.connection.resolve(), PATH, &[("id", target.id.clone())], "").await?;
     if decode::<IncidentList>(&found)?.open == 0 {
         let list = FollowUp::new("incident list");
-        return Err(Failure::usage(format!("no open incident has this id; `{list}` shows the open ones")));
+        let failure = Failure::usage(format!("no open incident has this id; `{list}` shows the open ones"));
+        return Err(target.explained(failure).await);
     }
     let matchers = json!([{ "name": "alertname", "value": "Incident" }, { "name": "incident", "value": target.id }]);
     let body = json!({ "matchers": matchers, "for": duration, "reason": reason });
@@ -223,14 +240,17 @@ pub(super) async fn show(
     if let Some(incident) = incidents.first() {
         return print(&json, output.json, |_| details(incident));
     }
-    let detected = detected::find(connection, times, &[]).await?;
-    let Some(incident) = detected.iter().find(|incident| incident.id == id) else {
+    let Some(incident) = detected::find_by_id(connection, times, id).await? else {
         let list = FollowUp::new("incident list").in_same_range();
         return Err(Failure::usage(format!("no incident has this id; `{list}` shows the ids")));
     };
     json["detected"] = json!([incident]);
-    let findings = FollowUp::new("findings --all").in_same_range();
-    print(&json, output.json, |_| format!("{}\n{findings}\n", table(&[], std::slice::from_ref(incident))))
+    let mut findings = FollowUp::new("findings --all").option("start", second(incident.since));
+    if let Some(until) = incident.until {
+        // The end of a range is exclusive, and is printed without its fraction.
+        findings = findings.option("end", second(Time::new(until.timestamp().saturating_add(Duration::from_secs(1)))));
+    }
+    print(&json, output.json, |_| format!("{}\n{findings}\n", table(&[], std::slice::from_ref(&incident))))
 }
 
 fn table(tracked: &[TrackedIncident], detected: &[Incident]) -> String {
@@ -273,10 +293,11 @@ fn state(incident: &TrackedIncident) -> String {
 fn duration(since: Time, until: Option<Time>) -> String {
     let now = Timestamp(0).saturating_add(SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default());
     let end = until.map_or(now, |until| until.timestamp());
-    match end.since(since.timestamp()).as_secs() {
-        seconds @ 0..60 => format!("{seconds}s"),
-        seconds @ 60..3_600 => format!("{}m", seconds / 60),
-        seconds => format!("{}h{:02}m", seconds / 3_600, seconds / 60 % 60),
+    let seconds = end.since(since.timestamp()).as_secs();
+    match (seconds + 30) / 60 {
+        _ if seconds < 60 => format!("{seconds}s"),
+        minutes @ 0..60 => format!("{minutes}m"),
+        minutes => format!("{}h{:02}m", minutes / 60, minutes % 60),
     }
 }
 

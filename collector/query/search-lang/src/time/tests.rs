@@ -37,7 +37,7 @@ fn moments_may_leave_out_seconds_and_zone() {
 
 #[test]
 fn all_else_is_no_time() {
-    for text in ["", "-", "now-", "1", "1x", "h", "-1h-1m", "0", "tomorrow", "2026-13-01", "2026-11-24T8:15", "10:30"] {
+    for text in ["", "-", "now-", "1", "1x", "h", "-1h-1m", "0", "tomorrow", "2026-13-01", "2026-11-24T8:15", "25:30"] {
         check(text, "none");
     }
     check("99999999999999999999", "none");
