@@ -75,7 +75,8 @@ impl<S: Clone + Send + Sync + 'static> Routes<S> {
             let state = state.clone();
             router = route(router, &self.operations[index], Arc::new(move |request| handler(request, state.clone())));
         }
-        router
+        // Turns each handler into its service once, instead of for each request.
+        router.with_state(())
     }
 
     /// Returns the input of [`Document::generate`] and [`required_access`].
