@@ -82,6 +82,9 @@ fn find_figure(address: &str, tree: &Tree) -> Result<String, &'static str> {
     if result.lines().any(|line| is_trial(line) || is_unoptimised(line)) {
         return Err("the result is from a trial or from a debug build");
     }
+    if result.lines().any(|line| line.starts_with("failed: ")) {
+        return Err("the result is from a run that failed");
+    }
     match steps.as_slice() {
         [_, .., "machine"] => machine(result).map(|(processor, cores)| format!("{processor}, {cores} cores")),
         [_, .., "processor"] => machine(result).map(|(processor, _)| processor.to_owned()),

@@ -50,7 +50,9 @@ fn figures_are_rounded_to_three_digits() {
 }
 
 #[test]
-fn a_trial_and_a_debug_build_cannot_be_published() {
+fn a_trial_a_debug_build_and_a_failed_run_cannot_be_published() {
+    let failed = format!("{RESULT}failed: the counts differ\n");
+    assert_eq!(render("{machine}", &failed), "the result is from a run that failed");
     for result in [RESULT.replace("bench cache", "bench cache --trial"), RESULT.replacen("release", "debug", 1)] {
         assert_eq!(render("{machine}", &result), "the result is from a trial or from a debug build");
     }
