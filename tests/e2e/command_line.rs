@@ -140,6 +140,9 @@ fn a_mark_has_the_environment_that_is_named() {
     shop.printed("mark retired --service pay --shutdown --environment production");
     let marks = "logs outrigger.shutdown=true --environment production";
     testkit::eventually("the mark is stored", || shop.printed(marks).contains("retired"));
+    // A mark does not show that its service runs there.
+    let complaints = String::from_utf8(shop.run("logs --since 4h --environment staging").stderr).unwrap();
+    assert!(complaints.contains("these have: none\n"), "{complaints}");
 }
 
 #[test]

@@ -73,7 +73,7 @@ pub use series::{
     Samples, SeriesError, SeriesNumber, SeriesSelection, SeriesSink, SeriesSource, StepWindows, is_stale,
 };
 pub use service::{
-    EVENT_OBJECT_KIND_KEY, PROXIED_SERVICE_KEY, SHUTDOWN_KEY, ServiceId, ServiceNames, UNNAMED_SERVICE,
+    EVENT_OBJECT_KIND_KEY, MARK_KEY, PROXIED_SERVICE_KEY, SHUTDOWN_KEY, ServiceId, ServiceNames, UNNAMED_SERVICE,
     is_placeholder_service,
 };
 pub use severity::{Level, Severity};

@@ -15,6 +15,8 @@ use std::collections::{BTreeSet, HashMap};
 pub const UNNAMED_SERVICE: &str = "unknown_service";
 /// The resource attribute that names the service of a proxy, where the proxy's `service.name` is another one.
 pub const PROXIED_SERVICE_KEY: &str = "outrigger.service";
+/// The resource attribute of marks.
+pub const MARK_KEY: &str = "outrigger.mark";
 /// The attribute of a mark that says that its service stops on purpose.
 pub const SHUTDOWN_KEY: &str = "outrigger.shutdown";
 

@@ -69,6 +69,11 @@ impl Stream {
         self.resource_text(service::EVENT_OBJECT_KIND_KEY).is_some()
     }
 
+    /// Whether its records are marks. Like events, they do not show that their service runs.
+    pub fn is_of_marks(&self) -> bool {
+        self.resource_text(service::MARK_KEY).is_some()
+    }
+
     /// The role of the proxy that sent its records; `None` for those of the service itself.
     pub fn proxy(&self) -> Option<ProxyRole> {
         self.resource.iter().filter(|(key, _)| **key == *PROXY_ROLE_KEY).find_map(|(_, role)| match role {

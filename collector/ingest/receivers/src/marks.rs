@@ -124,7 +124,7 @@ fn record(mark: &Mark) -> Result<String, String> {
             .ok_or_else(|| format!("{time:?} is not a time such as 2026-12-24T18:00:00Z"))?;
         record["timeUnixNano"] = json!(time.0.to_string());
     }
-    let mut attributes = Vec::new();
+    let mut attributes = vec![json!({ "key": model::MARK_KEY, "value": { "stringValue": "true" } })];
     for (key, value) in [("service.name", &mark.service), (model::ENVIRONMENT_KEYS[0], &mark.environment)] {
         if let Some(value) = value {
             attributes.push(json!({ "key": key, "value": { "stringValue": value } }));

@@ -215,8 +215,7 @@ fn incident(mut group: Vec<RelatedFinding>) -> (Incident, Vec<Finding>) {
         .map(Finding::since)
         .filter(|since| *since >= earliest)
         .fold(findings[0].since(), Timestamp::min);
-    let ends: Option<Vec<Timestamp>> = findings.iter().map(Finding::until).collect();
-    let until = ends.map(|ends| ends.iter().copied().filter(|end| *end <= latest).fold(ends[0], Timestamp::max));
+    let until = end_of(&findings, latest);
     let id = id.unwrap_or_else(|| format!("{service}-{}", since.0.div_euclid(1_000_000_000)));
     let incident = Incident {
         severity: findings.iter().map(Finding::severity).max().unwrap_or(Severity::Info),
@@ -230,6 +229,18 @@ fn incident(mut group: Vec<RelatedFinding>) -> (Incident, Vec<Finding>) {
         affects,
     };
     (incident, findings)
+}
+
+/// The end of an incident; `None` while a finding continues. A log message that recurs after `latest` does not extend it.
+fn end_of(findings: &[Finding], latest: Timestamp) -> Option<Timestamp> {
+    let mut end = findings[0].until()?;
+    for finding in findings {
+        let until = finding.until()?;
+        if finding.fault().is_some() || until <= latest {
+            end = end.max(until);
+        }
+    }
+    Some(end)
 }
 
 /// Gives failures the exception that is logged for them. A handler that turns it into a response leaves none in the span.

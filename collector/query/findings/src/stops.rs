@@ -106,8 +106,11 @@ fn is_marked_as_shutdown(
         return Ok(false);
     }
     let query = format!("{} event_name=mark {SHUTDOWN_KEY}=true", equals("service", &fault.service));
-    let start = fault.since.saturating_sub(SHUTDOWN_NOTICE);
-    let end = fault.since.saturating_add(SHUTDOWN_NOTICE);
+    // The start of a drop in traffic is known only to a cell.
+    let cell = context.grid.time(1).since(context.grid.time(0));
+    let notice = if fault.kind == FaultKind::Traffic { SHUTDOWN_NOTICE + cell } else { SHUTDOWN_NOTICE };
+    let start = fault.since.saturating_sub(notice);
+    let end = fault.since.saturating_add(notice);
     // A mark that names no environment applies to all.
     let unnamed = logs.in_environment(Some(&Environment(Environment::NONE.into())));
     for logs in [logs, &unnamed] {

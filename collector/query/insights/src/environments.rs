@@ -46,7 +46,7 @@ impl Environments {
         let mut all: Vec<(Box<str>, EnvironmentSenders)> = Vec::new();
         for snapshot in snapshots {
             crate::for_each_stream(&snapshot.in_environment(None), range, guard, &mut |stream| {
-                if stream.is_of_events() {
+                if stream.is_of_events() || stream.is_of_marks() {
                     return;
                 }
                 let name = stream.environment();

@@ -53,12 +53,17 @@ pub(super) async fn find_by_id(
     let around = TimesArgs::between(began.saturating_sub(SEARCHED_AROUND), began.saturating_add(SEARCHED_AROUND));
     // Another range can move the start, and with it the id, by a little.
     let second = (began.0 / NANOS_PER_SECOND).to_string();
-    let is_meant = |incident: &Incident| {
-        let since = incident.since.timestamp();
-        let is_near = since.since(began).max(began.since(since)) <= START_TOLERANCE;
-        is_near && incident.id.replace(&(since.0 / NANOS_PER_SECOND).to_string(), &second) == id
-    };
-    Ok(find(connection, &around, &[]).await?.into_iter().find(is_meant))
+    let mut candidates = find(connection, &around, &[]).await?;
+    candidates.retain(|incident| {
+        let own_second = (incident.since.timestamp().0 / NANOS_PER_SECOND).to_string();
+        distance(incident, began) <= START_TOLERANCE && incident.id.replace(&own_second, &second) == id
+    });
+    Ok(candidates.into_iter().min_by_key(|incident| distance(incident, began)))
+}
+
+/// How far the start of an incident is from a time.
+fn distance(incident: &Incident, time: Timestamp) -> Duration {
+    Duration::from_nanos(incident.since.timestamp().0.abs_diff(time.0))
 }
 
 /// Reads the second at which an incident began from an id such as `cart-1799216195` or `cart-1799216195-production`.
