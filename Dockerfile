@@ -2,7 +2,7 @@
 # docker-compose.yml builds it. `cargo xtask release` makes the image of a version, which has the same user, paths and ports but
 # no shell.
 # Only `cargo xtask test containers` builds this file, and that suite has never been run.
-FROM rust:1.95-bookworm AS build
+FROM rust:1.100-bookworm AS build
 WORKDIR /source
 COPY . .
 # With this macro, librdkafka searches the usual places for the system's CA certificates. Its OpenSSL looks only in /usr/local/ssl.

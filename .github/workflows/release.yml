@@ -20,7 +20,7 @@ jobs:
       # Debian moves an old release, which the proof needs, to its archive.
       OUTRIGGER_DEBIAN_MIRRORS: https://deb.debian.org/debian https://deb.debian.org/debian-security https://archive.debian.org/debian
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # The proof mounts its roots.
       options: --privileged --init
     steps:

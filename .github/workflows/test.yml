@@ -22,7 +22,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # A suite that the machine cannot run is not built, so this job has the privileges of the next.
       options: --privileged --init
     outputs:
@@ -59,7 +59,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ github.event_name == 'schedule' && 350 || 45 }}
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # The tests make network namespaces, and cut the power of loop devices, which appear in the host's /dev.
       options: --privileged --init --volume /dev:/dev
     steps:
@@ -89,7 +89,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - run: rustup toolchain install 1.100 --profile minimal && rustup default 1.100
       - run: cargo xtask test containers
 
   # The suite `macos` only compiles for macOS. This runs the default tests there.
@@ -100,6 +100,6 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: rustup toolchain install 1.95 --component rustfmt && rustup default 1.95
+      - run: rustup toolchain install 1.100 --component rustfmt && rustup default 1.100
       # The default of 256 open files is too few for the tests with many connections.
       - run: ulimit -n 4096 && cargo xtask test
