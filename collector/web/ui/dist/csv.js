@@ -1,2 +1,2 @@
-function e(e){if(e==null)return``;let t=typeof e==`string`?e.replace(/^(?=[=+@\t\r-])/,`'`):JSON.stringify(e);return/[",\r\n]/.test(t)?`"${t.replaceAll(`"`,`""`)}"`:t}var t=t=>t.map(t=>`${t.map(e).join(`,`)}\r
-`).join(``),n=(e,n)=>r(e,t(n),`text/csv`);function r(e,t,n){let r=document.createElement(`a`);r.href=URL.createObjectURL(new Blob([t],{type:n})),r.download=e,r.click(),URL.revokeObjectURL(r.href)}export{r as n,n as t};
+function e(e){if(e==null)return``;let t=typeof e==`string`?e.replace(/^(?=[=+@\t\r-])/,`'`):JSON.stringify(e);return/[",\r\n]/.test(t)?`"${t.replaceAll(`"`,`""`)}"`:t}var t=(t,r)=>n(t,r.map(t=>`${t.map(e).join(`,`)}\r
+`).join(``),`text/csv`);function n(e,t,n){let r=document.createElement(`a`);r.href=URL.createObjectURL(new Blob([t],{type:n})),r.download=e,r.click(),URL.revokeObjectURL(r.href)}export{n,t};
