@@ -13,7 +13,8 @@ use testkit::reserve_address;
 /// Certificates of a server and of two services, one of which the configuration names.
 fn certificates(dir: &Path) {
     let path = |file: &str| dir.join(file).display().to_string();
-    certify(dir, "ca", &["-addext", "basicConstraints=critical,CA:TRUE"]);
+    // Python refuses an authority that has no key usage.
+    certify(dir, "ca", &["-addext", "basicConstraints=critical,CA:TRUE", "-addext", "keyUsage=critical,keyCertSign"]);
     for (name, subject) in
         [("server", "IP:127.0.0.1,DNS:localhost"), ("shop", "DNS:shop.test"), ("other", "DNS:other.test")]
     {

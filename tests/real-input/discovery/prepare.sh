@@ -19,7 +19,7 @@ build() {
 }
 PATH=$target/go/bin:$PATH
 if ! { command -v go > /dev/null && build; }; then
-    micromamba create --yes --quiet --prefix "$target/go" --override-channels --channel conda-forge 'go-nocgo>=1.26.7'
+    micromamba create --yes --quiet --prefix "$target/go" --override-channels --channel conda-forge 'go-nocgo>=1.27'
     hash -r
     build
 fi

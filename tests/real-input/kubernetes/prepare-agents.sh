@@ -13,7 +13,7 @@ if [ "$(cat "$target/prepared" 2>/dev/null || true)" = "$wanted" ]; then exit 0;
 
 PATH=$target/go/bin:$PATH
 if ! go list -m > /dev/null 2>&1; then
-    micromamba create --yes --quiet --prefix "$target/go" --override-channels --channel conda-forge 'go-nocgo>=1.26'
+    micromamba create --yes --quiet --prefix "$target/go" --override-channels --channel conda-forge 'go-nocgo>=1.27'
     hash -r
 fi
 # One module holds both programs, so Kubernetes' large client is compiled once. Without optimisation the build is shorter.

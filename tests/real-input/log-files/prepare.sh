@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs Tomcat and builds two small programs into target/real-input/log-files, unless that was done with the same sources.
-# Needs a JDK and Maven. Without a recent Go, it installs one with micromamba.
+# Needs JDK 25 and Maven. Without a recent Go, it installs one with micromamba.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 target=${OUTRIGGER_REAL_INPUT:-$here/../../../target/real-input}/log-files
@@ -17,7 +17,7 @@ javac -proc:none -cp "$target/lib/*" -d "$target/classes" "$here/java/Pay.java"
 cd "$here/go"
 PATH=$target/go/bin:$PATH
 if ! go list -m > /dev/null 2>&1; then
-    micromamba create --yes --quiet --prefix "$target/go" --override-channels --channel conda-forge 'go-nocgo>=1.26'
+    micromamba create --yes --quiet --prefix "$target/go" --override-channels --channel conda-forge 'go-nocgo>=1.27'
     hash -r
 fi
 CGO_ENABLED=0 go build -buildvcs=false -trimpath -o "$target/zap" .

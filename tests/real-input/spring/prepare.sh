@@ -1,6 +1,6 @@
 #!/bin/sh
 # Builds the Spring Boot and Go services into target/real-input/spring. Builds nothing when that was done before with the same sources.
-# Needs a JDK and Maven. Without a recent Go, it installs one with micromamba.
+# Needs JDK 25 and Maven. Without a recent Go, it installs one with micromamba.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 target=${OUTRIGGER_REAL_INPUT:-$here/../../../target/real-input}/spring
@@ -18,7 +18,7 @@ mv "$target"/orders/target/dependency/opentelemetry-javaagent-*.jar "$target/age
 cd "$here/warehouse"
 PATH=$target/go/bin:$PATH
 if ! go list -m > /dev/null 2>&1; then
-    micromamba create --yes --quiet --prefix "$target/go" --override-channels --channel conda-forge 'go-nocgo>=1.26'
+    micromamba create --yes --quiet --prefix "$target/go" --override-channels --channel conda-forge 'go-nocgo>=1.27'
     hash -r
 fi
 CGO_ENABLED=0 go build -buildvcs=false -trimpath -o "$target/warehouse" .

@@ -15,14 +15,13 @@ pub(super) const NAMESPACES: Need = Machine("root and network namespaces", "unsh
 pub(super) const PTRACE: Need =
     Machine("Linux with ptrace allowed", "test -d /proc/self && ! grep -qs 3 /proc/sys/kernel/yama/ptrace_scope");
 
-/// The scripts prefer Debian's own Python, because another one may come without venv.
 pub(super) const PYTHON: Need =
-    System("python3-venv", "$(command -v /usr/bin/python3 || echo python3) -c 'import ensurepip, venv'");
+    Program("Python 3.15 with venv", "python3 -c 'import ensurepip, sys, venv; sys.exit(sys.version_info < (3, 15))'");
 pub(super) const YAML: Need = System("python3-yaml", "/usr/bin/python3 -c 'import yaml'");
 pub(super) const CURL: Need = System("curl", "command -v curl");
 pub(super) const GIT: Need = System("git", "command -v git");
 pub(super) const OPENSSL: Need = System("openssl", "command -v openssl");
-pub(super) const JAVA: Need = System("default-jdk-headless", "command -v javac");
+pub(super) const JAVA: Need = Program("JDK 25", "javac --release 25 -version");
 pub(super) const MAVEN: Need = System("maven", "command -v mvn");
 const MAKE: Need = System("make", "command -v make");
 const CXX: Need = System("g++", "command -v g++");

@@ -5,6 +5,9 @@
   <groupId>example</groupId>
   <artifactId>programs</artifactId>
   <version>1</version>
+  <properties>
+    <maven.compiler.release>25</maven.compiler.release>
+  </properties>
   <!-- Lettuce and Redisson ask for different versions of Netty. -->
   <dependencyManagement>
     <dependencies>

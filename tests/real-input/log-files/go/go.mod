@@ -1,6 +1,6 @@
 module pay
 
-go 1.24
+go 1.27.0
 
 require go.uber.org/zap v1.28.0
 

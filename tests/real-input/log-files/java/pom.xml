@@ -7,6 +7,9 @@
     <relativePath/>
   </parent>
   <artifactId>log-files</artifactId>
+  <properties>
+    <java.version>25</java.version>
+  </properties>
   <dependencies>
     <dependency>
       <groupId>org.springframework.boot</groupId>

@@ -1,6 +1,6 @@
 module loggers
 
-go 1.24
+go 1.27.0
 
 require (
 	github.com/rs/zerolog v1.35.1

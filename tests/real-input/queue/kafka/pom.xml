@@ -4,6 +4,9 @@
   <groupId>outrigger.tests</groupId>
   <artifactId>kafka</artifactId>
   <version>1</version>
+  <properties>
+    <maven.compiler.release>25</maven.compiler.release>
+  </properties>
   <dependencies>
     <dependency>
       <groupId>org.apache.kafka</groupId>

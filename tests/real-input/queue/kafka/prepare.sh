@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs the Kafka broker into target/real-input/kafka. Does nothing when that was done before. Needs a JDK 17 and Maven.
+# Installs the Kafka broker into target/real-input/kafka. Does nothing when that was done before. Needs JDK 25 and Maven.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 target=${OUTRIGGER_REAL_INPUT:-$here/../../../../target/real-input}/kafka

@@ -4,6 +4,9 @@
   <groupId>outrigger.tests</groupId>
   <artifactId>shippers</artifactId>
   <version>1</version>
+  <properties>
+    <maven.compiler.release>25</maven.compiler.release>
+  </properties>
   <dependencies>
     <dependency>
       <groupId>com.github.loki4j</groupId>

@@ -10,6 +10,9 @@
   <groupId>outrigger.tests</groupId>
   <artifactId>spring</artifactId>
   <version>1</version>
+  <properties>
+    <java.version>25</java.version>
+  </properties>
   <dependencies>
     <dependency>
       <groupId>org.springframework.cloud</groupId>
