@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs what the shop needs into target/shop: Envoy and the packages of the three services. Does nothing when that was done before
-# with the same lists. Needs python3 with venv, Node with npm, Java 17 and Maven.
+# with the same lists. Needs Python 3.15, Node with npm, Java 25 and Maven.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 target=${SHOP_PACKAGES:-$here/../../target/shop}
@@ -11,10 +11,7 @@ if [ "$(cat "$target/prepared" 2>/dev/null || true)" = "$wanted" ]; then exit 0;
 echo "installing packages into $target, once"
 rm -rf "$target/python" "$target/mailer" "$target/stock" "$target/prepared"
 
-# Debian's own Python where there is one: another first in PATH may come without venv.
-python=python3
-if [ -x /usr/bin/python3 ]; then python=/usr/bin/python3; fi
-"$python" -m venv "$target/python"
+python3 -m venv "$target/python"
 "$target/python/bin/pip" install --quiet --disable-pip-version-check --requirement "$here/requirements.txt"
 
 mkdir "$target/mailer"

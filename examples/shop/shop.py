@@ -113,7 +113,7 @@ class Shop:
         flask = [python / "opentelemetry-instrument", python / "flask", "--app", HERE / "checkout/checkout.py", "run"]
         self.start(
             "checkout", [*flask, "--port", self.ports["CHECKOUT"]], self.ports["CHECKOUT"], **self.variables("checkout"),
-            OTEL_PYTHON_LOG_LEVEL="info", OTEL_PYTHON_LOGGING_AUTO_INSTRUMENTATION_ENABLED="true", PATH=f"{python}:{os.environ['PATH']}",
+            OTEL_PYTHON_LOG_LEVEL="info", OTEL_PYTHON_LOG_CORRELATION="true", PATH=f"{python}:{os.environ['PATH']}",
         )
         jars = PACKAGES / "stock"
         subprocess.run(["javac", "-cp", f"{jars}/*", "-d", self.folder, HERE / "stock/Stock.java"], check=True)

@@ -7,7 +7,8 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.concurrent.Executors;
 import java.util.logging.Logger;
-import redis.clients.jedis.JedisPooled;
+import redis.clients.jedis.RedisClient;
+import redis.clients.jedis.params.SetParams;
 
 /**
  * Knows how much of each article is left, and sets articles aside. Its numbers are in the cache.
@@ -18,15 +19,15 @@ public final class Stock {
     private static final Logger LOG = Logger.getLogger("stock");
     private static final long FULL = 1_000_000;
 
-    private final JedisPooled cache;
+    private final RedisClient cache;
     private volatile Instant fails = Instant.EPOCH;
 
-    private Stock(JedisPooled cache) {
+    private Stock(RedisClient cache) {
         this.cache = cache;
     }
 
     public static void main(String[] arguments) throws IOException {
-        Stock stock = new Stock(new JedisPooled(System.getenv("CACHE_URL")));
+        Stock stock = new Stock(RedisClient.create(System.getenv("CACHE_URL")));
         HttpServer server = HttpServer.create(new InetSocketAddress("127.0.0.1", Integer.parseInt(arguments[0])), 0);
         server.setExecutor(Executors.newFixedThreadPool(8));
         server.createContext("/stock/", stock::answer);
@@ -46,7 +47,7 @@ public final class Stock {
                 LOG.severe("cannot write the reservation of " + article + ": no space left on device");
                 send(exchange, 500, "{\"error\": \"the reservation could not be written\"}");
             } else {
-                cache.setnx("stock:" + article, Long.toString(FULL));
+                cache.set("stock:" + article, Long.toString(FULL), SetParams.setParams().nx());
                 long left = cache.decr("stock:" + article);
                 LOG.info("set aside one " + article + ", " + left + " left");
                 send(exchange, 200, "{\"left\": " + left + "}");

@@ -6,16 +6,19 @@
   <artifactId>stock</artifactId>
   <version>1.0.0</version>
   <packaging>pom</packaging>
+  <properties>
+    <maven.compiler.release>25</maven.compiler.release>
+  </properties>
   <dependencies>
     <dependency>
       <groupId>redis.clients</groupId>
       <artifactId>jedis</artifactId>
-      <version>7.1.0</version>
+      <version>8.0.2</version>
     </dependency>
     <dependency>
       <groupId>io.opentelemetry.javaagent</groupId>
       <artifactId>opentelemetry-javaagent</artifactId>
-      <version>2.23.0</version>
+      <version>2.34.0</version>
     </dependency>
   </dependencies>
 </project>
