@@ -10,7 +10,8 @@
 set -euo pipefail
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
-python3 -m venv "$folder/venv"
+# This release of chDB has no build for Python 3.15.
+python3.14 -m venv "$folder/venv"
 "$folder/venv/bin/pip" install --quiet --disable-pip-version-check --no-compile chdb-core==26.9.0
 cd "$folder"
 venv/bin/python - <<'PYTHON'

@@ -10,7 +10,8 @@
 set -euo pipefail
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
-python3 -m venv "$folder/venv"
+# This release of chDB has no build for Python 3.15.
+python3.14 -m venv "$folder/venv"
 "$folder/venv/bin/pip" install --quiet --disable-pip-version-check chdb-core==26.7.3
 cd "$folder"
 shard() { echo "<shard><replica><host>127.0.0.1</host><port>$1</port></replica></shard>"; }
