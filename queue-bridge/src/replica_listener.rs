@@ -45,7 +45,7 @@ impl ReplicaListener {
         let identity =
             rcgen::generate_simple_self_signed([host.clone()]).map_err(|error| certificate_error(&host, &error))?;
         let key = PrivatePkcs8KeyDer::from(identity.signing_key.serialize_der());
-        let tls = rustls::ServerConfig::builder()
+        let tls = service::tls::server_builder()
             .with_no_client_auth()
             .with_single_cert(vec![identity.cert.der().clone()], key.into());
         let tls = Some(Tls::fixed(tls.map_err(|error| certificate_error(&host, &error))?));

@@ -16,7 +16,7 @@ use crate::suites::Form;
 use crate::{release, stage, suites};
 
 /// The oldest Node that the web UI's tools and the JavaScript clients run on.
-const NODE_OLDEST: [u32; 2] = [20, 19];
+const NODE_OLDEST: u32 = 26;
 /// Folders of programs that an ordinary user's path leaves out.
 const ADMINISTRATOR_FOLDERS: [&str; 3] = ["/usr/local/sbin", "/usr/sbin", "/sbin"];
 
@@ -245,12 +245,11 @@ fn missing_node() -> Option<String> {
     node_problem(String::from_utf8_lossy(&printed).trim()).or_else(|| (!holds("command -v npm")).then(|| "npm".into()))
 }
 
-/// Checks what `node --version` printed, such as `v20.19.2`.
+/// Checks what `node --version` printed, such as `v26.15.1`.
 fn node_problem(version: &str) -> Option<String> {
-    let numbers: Vec<u32> = version.trim_start_matches('v').split('.').map_while(|part| part.parse().ok()).collect();
-    let [major, minor] = NODE_OLDEST;
+    let major: Option<u32> = version.trim_start_matches('v').split('.').next().and_then(|part| part.parse().ok());
     let found = if version.is_empty() { "none" } else { version };
-    (numbers.as_slice() < NODE_OLDEST.as_slice()).then(|| format!("Node {major}.{minor} or newer (found {found})"))
+    (major < Some(NODE_OLDEST)).then(|| format!("Node {NODE_OLDEST} or newer (found {found})"))
 }
 
 #[cfg(test)]

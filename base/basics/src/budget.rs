@@ -165,7 +165,7 @@ impl MemoryBudget {
         let Claim { bytes, to_bytes, held, leaves } = claim;
         let headroom = if to_bytes > Reservation::SMALL_BYTES { self.shared.headroom_bytes } else { 0 };
         let limit = self.shared.limit_bytes;
-        let taken = self.shared.used_bytes.fetch_update(Ordering::AcqRel, Ordering::Acquire, |used| {
+        let taken = self.shared.used_bytes.try_update(Ordering::AcqRel, Ordering::Acquire, |used| {
             let sum = used.checked_add(bytes).filter(|sum| *sum <= limit)?;
             (limit - sum >= leaves.min(held).max(headroom)).then_some(sum)
         });

@@ -167,7 +167,7 @@ fn configured(builder: ClientBuilder, tls: Option<ClientConfig>, connect_timeout
 
 /// Builds a TLS config that trusts no server.
 fn tls_without_roots() -> ClientConfig {
-    ClientConfig::builder().with_root_certificates(RootCertStore::empty()).with_no_client_auth()
+    crate::tls::client_builder().with_root_certificates(RootCertStore::empty()).with_no_client_auth()
 }
 
 /// Tells whether requests to a URL go through a proxy.

@@ -143,7 +143,7 @@ impl Gauge {
     pub fn add(&self, delta: f64) {
         let grow = |bits: u64| Some((f64::from_bits(bits) + delta).to_bits());
         basics::ignore_error(
-            self.bits.fetch_update(Ordering::Relaxed, Ordering::Relaxed, grow).map_err(|_| "unchanged"),
+            self.bits.try_update(Ordering::Relaxed, Ordering::Relaxed, grow).map_err(|_| "unchanged"),
             "the closure never declines",
         );
     }

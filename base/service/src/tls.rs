@@ -13,8 +13,9 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use basics::ErrorClass;
-use rustls::RootCertStore;
+use rustls::crypto::CryptoProvider;
 use rustls::server::WebPkiClientVerifier;
+use rustls::{ConfigBuilder, RootCertStore, WantsVerifier};
 use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::TlsAcceptor;
@@ -24,7 +25,27 @@ use crate::reload::{Reload, Settling};
 /// Makes ring the one source of cryptography. Call it first thing in `main`; a second call changes nothing.
 pub fn install_crypto_provider() {
     // An error says that one is installed already, which is this one: no other is compiled in.
-    drop(rustls::crypto::ring::default_provider().install_default());
+    drop(provider().install_default());
+}
+
+/// Starts the configuration of a client whose trust the caller decides.
+pub fn client_builder() -> ConfigBuilder<rustls::ClientConfig, WantsVerifier> {
+    let builder = rustls::ClientConfig::builder_with_provider(Arc::new(provider()));
+    builder.with_safe_default_protocol_versions().expect("ring supports the default versions")
+}
+
+/// Starts the configuration of a server whose certificate the caller provides.
+pub fn server_builder() -> ConfigBuilder<rustls::ServerConfig, WantsVerifier> {
+    let builder = rustls::ServerConfig::builder_with_provider(Arc::new(provider()));
+    builder.with_safe_default_protocol_versions().expect("ring supports the default versions")
+}
+
+#[expect(
+    deprecated,
+    reason = "ring has no post-quantum key exchange, but is the provider that builds quickly everywhere"
+)]
+fn provider() -> CryptoProvider {
+    rustls::crypto::ring::default_provider()
 }
 
 /// The files of a TLS listener.
@@ -135,10 +156,8 @@ fn paths(files: &TlsFiles) -> Vec<&Path> {
 fn read(files: &TlsFiles) -> Result<rustls::ServerConfig, TlsError> {
     let chain = certificates("a certificate", &files.certificate)?;
     let key = PrivateKeyDer::from_pem_file(&files.key).map_err(|error| cannot("a private key", &files.key, &error))?;
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let builder = rustls::ServerConfig::builder_with_provider(Arc::clone(&provider))
-        .with_safe_default_protocol_versions()
-        .map_err(unusable("the TLS versions"))?;
+    let provider = Arc::new(provider());
+    let builder = server_builder();
     let builder = match &files.client_authority {
         None => builder.with_no_client_auth(),
         Some(path) => {

@@ -111,19 +111,20 @@ pub fn documents(text: &str, settings: Settings) -> Result<Vec<Document>, YamlEr
     for next in Parser::new_from_str(text.trim_start_matches('\u{feff}')) {
         let (event, span) = next.map_err(|error| syntax_error(text, error.marker(), &error.info()))?;
         let (node, anchor) = match event {
-            Event::DocumentStart(..) => {
+            Event::DocumentStart { .. } => {
                 document_line = span.start.line();
                 continue;
             }
-            Event::SequenceStart(..) | Event::MappingStart(..) if open.len() > depth_max => {
+            Event::SequenceStart { .. } | Event::MappingStart { .. } if open.len() > depth_max => {
                 return Err(too_large(&span.start));
             }
-            Event::SequenceStart(_, anchor, ref tag) | Event::MappingStart(_, anchor, ref tag) => {
-                let is_map = matches!(event, Event::MappingStart(..));
+            Event::SequenceStart { anchor_id: anchor, ref tag, .. }
+            | Event::MappingStart { anchor_id: anchor, ref tag, .. } => {
+                let is_map = matches!(event, Event::MappingStart { .. });
                 open.push(Open { at: span.start, anchor, has_tag: tag.is_some(), is_map, children: Vec::new() });
                 continue;
             }
-            Event::SequenceEnd | Event::MappingEnd => {
+            Event::SequenceEnd { .. } | Event::MappingEnd { .. } => {
                 let Some(Open { at, anchor, has_tag, is_map, children }) = open.pop() else { continue };
                 let weight = 16 + children.iter().map(|child| child.weight).sum::<usize>();
                 let height = 1 + children.iter().map(|child| child.height).max().unwrap_or(0);
@@ -135,20 +136,21 @@ pub fn documents(text: &str, settings: Settings) -> Result<Vec<Document>, YamlEr
                 };
                 (Node { has_tag, ..node_at(&at, content, weight, height) }, anchor)
             }
-            Event::Scalar(text, style, anchor, tag) => {
+            Event::Scalar { value: text, style, anchor_id: anchor, tag, .. } => {
                 let weight = 16 + text.len();
                 bytes += weight;
-                let content = Content::Scalar { text: text.into(), is_plain: style == ScalarStyle::Plain };
+                let content =
+                    Content::Scalar { text: text.into(), is_plain: matches!(style, ScalarStyle::Plain { .. }) };
                 (Node { has_tag: tag.is_some(), ..node_at(&span.start, content, weight, 0) }, anchor)
             }
-            Event::Alias(_) | Event::UnresolvedAlias(_) if !expands_aliases => {
+            Event::Alias { .. } | Event::UnresolvedAlias { .. } if !expands_aliases => {
                 (node_at(&span.start, Content::Alias, 0, 0), 0)
             }
-            Event::Alias(anchor) if anchors.contains_key(&anchor) => {
+            Event::Alias { anchor_id: anchor, .. } if anchors.contains_key(&anchor) => {
                 bytes += anchors[&anchor].weight;
                 (anchors[&anchor].clone(), 0)
             }
-            Event::Alias(_) | Event::UnresolvedAlias(_) => {
+            Event::Alias { .. } | Event::UnresolvedAlias { .. } => {
                 let message = "this alias refers to an undefined or incomplete anchor".to_owned();
                 return Err(YamlError::Expansion(error_at(&span.start, message)));
             }

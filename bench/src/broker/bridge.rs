@@ -140,7 +140,7 @@ impl Side for Bridge {
             // A consumer asks only for messages that no other one will, so that none waits at the end.
             let claim = |left: usize| (left > 0).then(|| left.saturating_sub(BATCH / CLIENTS));
             let mut pending = None;
-            while let Ok(left) = unclaimed.fetch_update(Ordering::Relaxed, Ordering::Relaxed, claim) {
+            while let Ok(left) = unclaimed.try_update(Ordering::Relaxed, Ordering::Relaxed, claim) {
                 let mut claimed = left.min(BATCH / CLIENTS);
                 while claimed > 0 {
                     claimed -= self.consume_some(claimed, &mut pending)?;

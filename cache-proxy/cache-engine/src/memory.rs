@@ -173,7 +173,7 @@ impl Share {
             let paid = self
                 .account
                 .debt
-                .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |debt: u64| Some(debt.saturating_sub(bytes)));
+                .try_update(Ordering::Relaxed, Ordering::Relaxed, |debt: u64| Some(debt.saturating_sub(bytes)));
             debug_assert!(paid.is_ok(), "the update has no condition");
         }
         self.note();

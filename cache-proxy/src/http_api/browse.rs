@@ -114,7 +114,7 @@ async fn browse(context: RequestContext, Parameters(parameters): Parameters<Brow
     let prefix = parameters.prefix.as_bytes();
     let (mut node, mut cursor) = parameters.cursor.as_deref().map_or(Ok((0, 0)), parse_cursor)?;
     let escaped = prefix.iter().flat_map(|byte| br"\*?[]".contains(byte).then_some(b'\\').into_iter().chain([*byte]));
-    let pattern: Vec<u8> = escaped.chain([b'*']).collect();
+    let pattern: Vec<u8> = escaped.chain(*b"*").collect();
     let count = SCAN_COUNT.to_string();
     let mut page = KeyPage { prefixes: BTreeMap::new(), keys: Vec::new(), cursor: None };
     let nodes = keys.node_count().await?;

@@ -101,7 +101,7 @@ impl FromRequestParts<ApiState> for Key {
 
 pub(super) fn key_from_path(path: &str) -> Option<Vec<u8>> {
     let (namespace, name) = path.strip_prefix(PATH_PREFIX)?.split_once('/')?;
-    let key = percent_decode_str(namespace).chain([b':']).chain(percent_decode_str(name));
+    let key = percent_decode_str(namespace).chain(*b":").chain(percent_decode_str(name));
     (!namespace.is_empty() && !name.is_empty()).then(|| key.collect())
 }
 

@@ -30,9 +30,7 @@ fn a_table_without_values_is_followed_by_the_reason() {
         json!({ "conditions": [{ "q": "usr:x", "matched": 0, "is_more": false }], "unknown_fields": unknown });
     assert_eq!(
         why_nothing(&no_results(of_query)),
-        format!(
-            "no records found\n  nothing in this range matches usr:x\n  no record in this range has the field usr\n"
-        )
+        "no records found\n  nothing in this range matches usr:x\n  no record in this range has the field usr\n"
     );
     assert!(why_nothing(&no_results(json!({ "conditions": [], "unknown_fields": [] }))).contains("widen --since"));
 }

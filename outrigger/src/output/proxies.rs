@@ -38,7 +38,7 @@ pub(crate) fn retries(count: u64) -> Option<String> {
 
 /// What the proxy of a service or of a call did, in one line.
 pub(crate) fn summary(proxy: &ProxyLayer) -> String {
-    let mut facts = vec![format!("{}", counted(proxy.requests, "request"))];
+    let mut facts = vec![counted(proxy.requests, "request")];
     if proxy.p50_nano.is_some() {
         facts.push(format!("p50 {} and p95 {} in the proxy", duration(proxy.p50_nano), duration(proxy.p95_nano)));
     }

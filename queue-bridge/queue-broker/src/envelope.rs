@@ -89,7 +89,7 @@ impl Sequences {
     /// Reserves `count` sequences, and returns the first.
     pub(crate) fn take(&self, count: u64, now: Timestamp) -> u64 {
         let micros = now.0.unsigned_abs() / 1_000;
-        let before = self.0.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |next| Some(next.max(micros) + count));
+        let before = self.0.try_update(Ordering::Relaxed, Ordering::Relaxed, |next| Some(next.max(micros) + count));
         before.unwrap_or_default().max(micros)
     }
 }

@@ -231,7 +231,7 @@ impl Forwarder {
         let certificate =
             CertificateDer::from_pem_slice(owner.certificate.as_bytes()).map_err(|error| error.to_string())?;
         roots.add(certificate).map_err(|error| error.to_string())?;
-        let tls = rustls::ClientConfig::builder().with_root_certificates(roots).with_no_client_auth();
+        let tls = service::tls::client_builder().with_root_certificates(roots).with_no_client_auth();
         if clients.len() >= CLIENTS_MAX {
             clients.clear();
         }

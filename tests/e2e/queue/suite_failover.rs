@@ -393,8 +393,7 @@ fn consume(subscriber: &Subscriber, load: &Load) {
         let Some(pulled) = try_call(client, "POST", "/subscriptions/billing/pull", &pull) else { continue };
         let messages = pulled["messages"].as_array().unwrap();
         let take_one = |deaths: usize| deaths.checked_sub(1);
-        if messages.is_empty() || subscriber.deaths.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take_one).is_ok()
-        {
+        if messages.is_empty() || subscriber.deaths.try_update(Ordering::Relaxed, Ordering::Relaxed, take_one).is_ok() {
             continue;
         }
         let settlements: Value = messages

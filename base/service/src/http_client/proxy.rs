@@ -53,7 +53,7 @@ pub(super) fn all_hosts_except(mut direct: String) -> Matcher {
     if direct.split(',').any(|entry| entry.trim() == "*") {
         direct.push_str(",0.0.0.0/0,::/0");
     }
-    Matcher::builder().all("proxy.invalid").no(direct).build()
+    Matcher::builder().all("proxy.invalid").no(direct).build_lossy()
 }
 
 /// Reads the first variable that is set, falling back to `ALL_PROXY`.

@@ -6,12 +6,11 @@ use std::sync::Arc;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{WantsClientCert, WebPkiServerVerifier};
 use rustls::crypto::WebPkiSupportedAlgorithms;
-use rustls::crypto::ring::default_provider;
-use rustls::{ClientConfig, ConfigBuilder, DigitallySignedStruct, RootCertStore, SignatureScheme, WantsVerifier};
+use rustls::{ClientConfig, ConfigBuilder, DigitallySignedStruct, RootCertStore, SignatureScheme};
 use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 
-use super::{TlsError, authorities, cannot, certificates, pair, unusable};
+use super::{TlsError, authorities, cannot, certificates, client_builder, pair, provider, unusable};
 
 /// Where Linux distributions keep the authorities they trust: Debian, Red Hat, SUSE, Alpine.
 const SYSTEM_AUTHORITIES: [&str; 4] = [
@@ -44,7 +43,7 @@ pub struct IdentityFiles {
 /// # Errors
 /// [`TlsError`], naming the files.
 pub fn client_config(files: &ClientTlsFiles) -> Result<ClientConfig, TlsError> {
-    with_identity(builder()?.with_root_certificates(roots(files.ca.as_deref())?), files.identity.as_ref())
+    with_identity(client_builder().with_root_certificates(roots(files.ca.as_deref())?), files.identity.as_ref())
 }
 
 /// Like [`client_config`], towards a server whose certificate has this name or IP address, whatever its host is.
@@ -54,9 +53,12 @@ pub fn client_config(files: &ClientTlsFiles) -> Result<ClientConfig, TlsError> {
 pub fn named_client_config(files: &ClientTlsFiles, name: &str) -> Result<ClientConfig, TlsError> {
     let name = ServerName::try_from(name.to_owned()).map_err(unusable("the server name"))?;
     let roots = Arc::new(roots(files.ca.as_deref())?);
-    let verifier = WebPkiServerVerifier::builder_with_provider(roots, Arc::new(default_provider())).build();
+    let verifier = WebPkiServerVerifier::builder_with_provider(roots, Arc::new(provider())).build();
     let verifier = NamedCertificate { name, verifier: verifier.map_err(unusable("the CA certificates"))? };
-    with_identity(builder()?.dangerous().with_custom_certificate_verifier(Arc::new(verifier)), files.identity.as_ref())
+    with_identity(
+        client_builder().dangerous().with_custom_certificate_verifier(Arc::new(verifier)),
+        files.identity.as_ref(),
+    )
 }
 
 /// Like [`client_config`], towards a server with any certificate. Only for an operator who has asked for that.
@@ -64,8 +66,8 @@ pub fn named_client_config(files: &ClientTlsFiles, name: &str) -> Result<ClientC
 /// # Errors
 /// [`TlsError`], naming the files.
 pub fn unverified_client_config(identity: Option<&IdentityFiles>) -> Result<ClientConfig, TlsError> {
-    let verifier = AnyCertificate(default_provider().signature_verification_algorithms);
-    with_identity(builder()?.dangerous().with_custom_certificate_verifier(Arc::new(verifier)), identity)
+    let verifier = AnyCertificate(provider().signature_verification_algorithms);
+    with_identity(client_builder().dangerous().with_custom_certificate_verifier(Arc::new(verifier)), identity)
 }
 
 /// Verifies a certificate as usual, but for a fixed name.
@@ -147,11 +149,6 @@ impl ServerCertVerifier for AnyCertificate {
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
         self.0.supported_schemes()
     }
-}
-
-fn builder() -> Result<ConfigBuilder<ClientConfig, WantsVerifier>, TlsError> {
-    let builder = ClientConfig::builder_with_provider(Arc::new(default_provider()));
-    builder.with_safe_default_protocol_versions().map_err(unusable("the TLS versions"))
 }
 
 fn with_identity(

@@ -524,7 +524,7 @@ fn id_bytes<const BYTES: usize>(digits: &[u8]) -> Option<[u8; BYTES]> {
         return None;
     }
     let mut bytes = [0; BYTES];
-    for (byte, pair) in bytes.iter_mut().zip(digits.chunks_exact(2)) {
+    for (byte, pair) in bytes.iter_mut().zip(digits.as_chunks::<2>().0) {
         for digit in pair {
             let digit = char::from(*digit).to_digit(16).and_then(|digit| u8::try_from(digit).ok())?;
             *byte = *byte << 4 | digit;

@@ -267,7 +267,7 @@ fn flag_if(is_set: bool, flag: u8) -> u8 {
 
 fn decode_rejections(bytes: &[u8]) -> Result<Vec<Rejection>, EntryError> {
     let mut rejections: Vec<Rejection> = Vec::with_capacity(bytes.len() / REJECTION_BYTES);
-    for chunk in bytes.chunks_exact(REJECTION_BYTES) {
+    for chunk in bytes.as_chunks::<REJECTION_BYTES>().0 {
         let mut chunk = EntryCursor(chunk);
         let reason = reason_from_code(chunk.byte()).ok_or(EntryError::Malformed("unknown reject reason"))?;
         let ordinal = u32::from_le_bytes(chunk.take());
@@ -316,7 +316,8 @@ fn decode_left_out(rest: &mut &[u8]) -> Result<OmittedRecords, EntryError> {
     let (&[dropped @ .., reasons], after) = rest.split_first_chunk::<5>().ok_or(cut_short.clone())?;
     let (counts, after) = after.split_at_checked(usize::from(reasons) * REJECTION_BYTES).ok_or(cut_short)?;
     *rest = after;
-    let rejected = counts.chunks_exact(REJECTION_BYTES).map(EntryCursor).map(|mut chunk| {
+    let rejected = counts.as_chunks::<REJECTION_BYTES>().0.iter().map(|chunk| {
+        let mut chunk = EntryCursor(chunk);
         let reason = reason_from_code(chunk.byte()).ok_or(EntryError::Malformed("unknown reject reason"))?;
         Ok((reason, u32::from_le_bytes(chunk.take())))
     });

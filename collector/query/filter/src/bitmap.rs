@@ -50,6 +50,7 @@ impl RowBitmap {
 
     /// Adds consecutive records; there is at least one.
     pub(crate) fn set_range(&mut self, rows: std::ops::Range<usize>) {
+        #[expect(clippy::needless_range_loop, reason = "the index also gives the rows of the word")]
         for word in rows.start / 64..rows.end.div_ceil(64) {
             let before = rows.start.saturating_sub(word * 64);
             let behind = (word * 64 + 64).saturating_sub(rows.end);

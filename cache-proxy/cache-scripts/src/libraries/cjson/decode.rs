@@ -187,7 +187,8 @@ impl Decoder<'_> {
 
 /// Reads `\uXXXX`, or a surrogate pair of them, and returns the character with the length of its escape.
 fn unicode_escape(text: &[u8]) -> Option<(char, usize)> {
-    let sign = char::decode_utf16(text.chunks_exact(6).map_while(parse_code_unit)).next()?.ok()?;
+    let sign =
+        char::decode_utf16(text.as_chunks::<6>().0.iter().map_while(|escape| parse_code_unit(escape))).next()?.ok()?;
     Some((sign, sign.len_utf16() * 6))
 }
 

@@ -23,6 +23,7 @@ pub(super) fn rows(evaluator: &Evaluator<'_>, aggregate: &Aggregate, grid: Grid)
     for (labels, members) in grouped(&evaluator.meter, &rows, &aggregate.grouping)?.groups {
         evaluator.meter.hold_size(Size { samples: grid.count, bytes: size_of_labels(&labels) })?;
         let mut values = Vec::with_capacity(grid.count);
+        #[expect(clippy::needless_range_loop, reason = "the step selects a value of each member")]
         for step in 0..grid.count {
             evaluator.meter.worked(members.len())?;
             sorted.clear();

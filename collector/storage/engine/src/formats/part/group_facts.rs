@@ -55,7 +55,7 @@ pub(crate) fn decode(bytes: &[u8]) -> Option<Vec<GroupFacts>> {
     if !bytes.len().is_multiple_of(FACTS_BYTES) {
         return None;
     }
-    let groups = bytes.chunks_exact(FACTS_BYTES).map(|facts| GroupFacts {
+    let groups = bytes.as_chunks::<FACTS_BYTES>().0.iter().map(|facts| GroupFacts {
         records: number(facts, 0),
         has_other_messages: number(facts, 4) & OTHER_MESSAGES != 0,
         has_unshaped: number(facts, 4) & UNSHAPED != 0,

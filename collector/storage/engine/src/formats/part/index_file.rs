@@ -215,7 +215,9 @@ impl IndexReader {
         // The directory of another index would pass its own checksum too.
         check(path, "directory", offset, &[&directory[..], &trailer[..]].concat(), facts.tail_crc32c)?;
         let mut locations: Vec<SectionLocation> = directory
-            .chunks_exact(ENTRY_BYTES)
+            .as_chunks::<ENTRY_BYTES>()
+            .0
+            .iter()
             .map(|entry| SectionLocation {
                 section: number(entry, 0),
                 group: number(entry, 4),

@@ -271,7 +271,7 @@ impl RowReader {
                 let rows = self.contents.rows(group as usize, &self.cache)?;
                 self.group = Some((group, rows.clone()));
                 // The next row group may reuse the unpacked page.
-                for list in self.pages.iter_mut() {
+                for list in &mut self.pages {
                     list.rows = 0..0;
                 }
                 Ok(rows)

@@ -32,7 +32,8 @@ impl NumberedColumn {
             }
             entries.sort_unstable_by_key(|(entry, _)| &entry[LENGTH_BYTES..]);
         } else {
-            entries.extend(self.bytes.chunks_exact(size_of::<f64>()).zip(0..));
+            let (doubles, _) = self.bytes.as_chunks::<{ size_of::<f64>() }>();
+            entries.extend(doubles.iter().map(|double| double.as_slice()).zip(0..));
             entries.sort_unstable_by_key(|(entry, _)| entry.first_chunk().copied().map(u64::from_le_bytes));
         }
         assert_eq!(entries.len(), self.count, "only texts and doubles are sorted");
