@@ -48,7 +48,7 @@ node --require @opentelemetry/auto-instrumentations-node/register «server.js»
 # An ES module (import) also needs the loader hook, or its spans have no routes:
 node --experimental-loader=@opentelemetry/instrumentation/hook.mjs \\
   --require @opentelemetry/auto-instrumentations-node/register «server.mjs»`},{name:`Python`,text:e=>`${D(e)}export OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf
-export OTEL_PYTHON_LOGGING_AUTO_INSTRUMENTATION_ENABLED=true
+export OTEL_PYTHON_LOG_CORRELATION=true
 
 pip install opentelemetry-distro opentelemetry-exporter-otlp
 pip install $(opentelemetry-bootstrap)

@@ -104,7 +104,7 @@ node --experimental-loader=@opentelemetry/instrumentation/hook.mjs \\
   {
     name: 'Python',
     text: (endpoints) => `${variables(endpoints)}export OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf
-export OTEL_PYTHON_LOGGING_AUTO_INSTRUMENTATION_ENABLED=true
+export OTEL_PYTHON_LOG_CORRELATION=true
 
 pip install opentelemetry-distro opentelemetry-exporter-otlp
 pip install $(opentelemetry-bootstrap)
