@@ -30,6 +30,17 @@ impl WatchedStream {
         WatchedStream { inner, watch, preface_seen: Some(0) }
     }
 
+    fn read_and_note(&mut self, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        let before = buf.filled().len();
+        let result = Pin::new(&mut self.inner).poll_read(cx, buf);
+        let fresh = buf.filled().get(before..).unwrap_or_default();
+        if !fresh.is_empty() {
+            self.watch.note_read(fresh.len());
+            self.check_at(fresh);
+        }
+        result
+    }
+
     fn check_at(&mut self, bytes: &[u8]) {
         let Some(seen) = self.preface_seen else { return };
         let expected = PREFACE.get(seen..).unwrap_or_default();
@@ -54,15 +65,21 @@ impl WatchedStream {
 
 impl AsyncRead for WatchedStream {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        let this = &mut *self;
-        let before = buf.filled().len();
-        let result = Pin::new(&mut this.inner).poll_read(cx, buf);
-        let fresh = buf.filled().get(before..).unwrap_or_default();
-        if !fresh.is_empty() {
-            this.watch.note_read(fresh.len());
-            this.check_at(fresh);
+        // hyper takes half a preface for a malformed request, so it gets the first bytes only when they tell the protocol.
+        while let Some(seen) = self.preface_seen {
+            let before = buf.filled().len();
+            buf.put_slice(&PREFACE[..seen]);
+            let result = self.read_and_note(cx, buf);
+            if self.preface_seen.is_none() {
+                return result;
+            }
+            let has_read = buf.filled().len() > before + seen;
+            buf.set_filled(before);
+            if !has_read {
+                return result;
+            }
         }
-        result
+        self.read_and_note(cx, buf)
     }
 }
 

@@ -195,6 +195,26 @@ async fn half_a_preface_of_http2_is_closed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn first_bytes_that_arrive_in_pieces_select_their_protocol() {
+    const SETTINGS_FRAME: u8 = 4;
+    let running = start(patient()).await;
+    let cases: [(&[u8], &[u8], u8); 2] = [
+        (b"PRI * HTTP/2.0\r\n\r\nSM", b"\r\n\r\n", SETTINGS_FRAME),
+        (b"P", b"UT / HTTP/1.1\r\nhost: localhost\r\n\r\n", b'P'),
+    ];
+    for (first, rest, fourth_byte) in cases {
+        let mut stream = TcpStream::connect(running.address).await.unwrap();
+        stream.write_all(first).await.unwrap();
+        // Gives the server the time to read the first piece alone.
+        get(running.address, "/").await;
+        stream.write_all(rest).await.unwrap();
+        let mut start = [0; 12];
+        stream.read_exact(&mut start).await.unwrap();
+        assert!(start[3] == fourth_byte && &start[9..] != b"400", "{start:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_preface_of_http2_and_then_silence_is_closed_by_the_unanswered_ping_or_the_rest() {
     let preface = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0";
     let settings = ServerSettings { ping_interval: SHORT / 2, ping_timeout: SHORT / 2, idle: SHORT * 2, ..patient() };
