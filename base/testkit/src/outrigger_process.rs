@@ -343,9 +343,10 @@ fn default_binary() -> PathBuf {
     std::env::var_os("OUTRIGGER_BIN").map_or_else(beside_this_program, PathBuf::from)
 }
 
-/// Cargo puts binaries into the folder of their profile, and test programs into `deps` below it.
+/// Cargo puts binaries into the folder of their profile, and test programs into `build/PACKAGE/HASH/out` below it.
 fn binary_beside(program: &Path) -> PathBuf {
-    let profile = program.ancestors().skip(1).find(|folder| !folder.ends_with("deps"));
+    let is_test_program = program.parent().is_some_and(|folder| folder.ends_with("out"));
+    let profile = program.ancestors().nth(if is_test_program { 5 } else { 1 });
     profile.unwrap_or(program).join("outrigger")
 }
 

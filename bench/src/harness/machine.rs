@@ -26,8 +26,8 @@ pub(crate) fn describe(dir: &Path) -> String {
 
 /// Returns the Cargo profile of a binary, which is the name of its folder: `release`, `dist` or `debug`.
 pub(crate) fn profile(binary: &Path) -> String {
-    // Only a folder of Cargo has `deps`.
-    match binary.parent().filter(|folder| folder.join("deps").is_dir()).and_then(Path::file_name) {
+    // Only a folder of Cargo has `build`.
+    match binary.parent().filter(|folder| folder.join("build").is_dir()).and_then(Path::file_name) {
         Some(name) => name.display().to_string(),
         None => "unknown".to_owned(),
     }

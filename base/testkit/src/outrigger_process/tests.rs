@@ -17,6 +17,9 @@ fn the_last_whole_row_of_a_name_has_its_address() {
 
 #[test]
 fn tests_and_benchmarks_use_the_binary_of_their_own_profile() {
-    assert_eq!(binary_beside(Path::new("/target/debug/deps/e2e-01")), Path::new("/target/debug/outrigger"));
+    assert_eq!(
+        binary_beside(Path::new("/target/debug/build/tests/01/out/e2e-01")),
+        Path::new("/target/debug/outrigger")
+    );
     assert_eq!(binary_beside(Path::new("/target/release/bench")), Path::new("/target/release/outrigger"));
 }
