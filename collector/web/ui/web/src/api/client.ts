@@ -1,5 +1,6 @@
 // Talks only to the collector. The types are generated from the collector's own description of its API (`npm run api`), so removing a field
 // there breaks the build here.
+import { parseJson, readJson } from './json';
 import { noteMissing } from './missing';
 import { withPrefix } from './prefix';
 import { computed, signal } from '@preact/signals';
@@ -85,7 +86,7 @@ export function address(path: string, params: Params = {}): string {
 /** Sends a request and reads JSON. Throws an {@link ApiError} for a refusal or when there is no response. */
 export async function getJson(path: string, params: Params = {}, signal?: AbortSignal, headers = {}): Promise<unknown> {
   const response = await open(address(path, params), { headers, signal: signal ?? null });
-  const result: unknown = await response.json();
+  const result = await readJson(response);
   noteMissing(result);
   return result;
 }
@@ -136,7 +137,7 @@ export async function open(url: string, init: RequestInit = {}): Promise<Respons
 async function refusal(response: Response): Promise<ApiError> {
   const text = await response.text().catch(() => '');
   try {
-    const { error } = JSON.parse(text) as Schemas['Error'] | { error: string };
+    const { error } = parseJson(text) as Schemas['Error'] | { error: string };
     if (typeof error === 'string') return ofPrometheus(response.status, error);
     const { code, message, parameter, span, suggestion } = error;
     return new ApiError(response.status, message, {

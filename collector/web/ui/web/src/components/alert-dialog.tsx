@@ -1,6 +1,7 @@
 // Saves an alerting rule on what a chart shows, and tells beforehand whether it would have fired.
 import { useMemo, useRef, useState } from 'preact/hooks';
 import { environment, get, getJson, post, type ApiError, type Schemas } from '../api/client';
+import { readJson } from '../api/json';
 import { inEnvironment } from '../frame/environment';
 import { bytes, count, duration, share } from '../frame/figures';
 import { useLoad } from '../frame/load';
@@ -176,7 +177,7 @@ export function AlertDialog({
   const conditionKey = JSON.stringify(condition);
   const preview = useLoad(previewed === conditionKey ? conditionKey : null, async (stop) => {
     const response = await post('/api/v1/rules/saved/preview', { ...condition, name: 'preview' }, stop);
-    return (await response.json()) as Schemas['RulePreview'];
+    return (await readJson(response)) as Schemas['RulePreview'];
   });
   const receivers = useLoad(
     `receivers ${name}`,

@@ -3,9 +3,8 @@ import { expect, test } from 'vitest';
 import { JsonTree, structureOf, valueAt } from './json-tree';
 
 test('a text of JSON is read with its escapes, and long numbers keep their digits', () => {
-  expect(
-    structureOf('{"city":"\\uc11c\\uc6b8","id":12345678901234567891,"note":"12345678901234567891 \\" 1","n":1.5}'),
-  ).toEqual({ city: '서울', id: '12345678901234567891', note: '12345678901234567891 " 1', n: 1.5 });
+  const rest = '"id":12345678901234567891,"note":"12345678901234567891 \\" 1","n":1.5}';
+  expect(JSON.stringify(structureOf(`{"city":"\\uc11c\\uc6b8",${rest}`))).toBe(`{"city":"서울",${rest}`);
   for (const other of ['{broken', '[INFO] started', '{}', '5', null, `{"a":"${'"a'.repeat(100_000)}`])
     expect(structureOf(other)).toBeUndefined();
 });

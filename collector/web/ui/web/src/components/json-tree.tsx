@@ -1,6 +1,7 @@
 // JSON as a tree that folds. Escapes are shown as the characters they stand for, and long numbers keep their digits.
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import { isStructure, parseJson } from '../api/json';
 import { count } from '../frame/figures';
 import { plural, texts } from '../frame/texts';
 import { plain } from './message';
@@ -25,28 +26,23 @@ const text = texts({
 const TEXT_MAX = 256 * 1024;
 /** Lines that are open at first, entries that are shown at a time, and characters of a value. */
 const [OPEN_LINES, PAGE, VALUE_SHOWN] = [40, 50, 400];
-const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"?|-?\d[\d.eE+-]*/g;
 
 /** The object or list that a value is, or that a text spells; undefined for all else, and for empty ones. */
 export function structureOf(value: unknown): object | undefined {
   let found = value;
   if (typeof value === 'string' && value.length <= TEXT_MAX && /^\s*[{[]/.test(value)) {
     try {
-      found = JSON.parse(
-        value.replace(TOKEN, (token) =>
-          /^-?\d{16,}$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${token}"` : token,
-        ),
-      );
+      found = parseJson(value);
     } catch {
       return undefined;
     }
   }
-  return typeof found === 'object' && found !== null && Object.keys(found).length > 0 ? found : undefined;
+  return isStructure(found) && Object.keys(found).length > 0 ? found : undefined;
 }
 
 /** The value at a path of keys with dots between them. A key may hold dots itself, and a list yields the values of its items. */
 export function valueAt(value: unknown, path: string, depth = 0): unknown {
-  if (typeof value !== 'object' || value === null || depth > 64) return undefined;
+  if (!isStructure(value) || depth > 64) return undefined;
   if (Array.isArray(value)) {
     const found = value.map((item) => valueAt(item, path, depth + 1)).filter((one) => one !== undefined);
     return found.length > 1 ? found : found[0];
@@ -73,8 +69,7 @@ interface Branch {
 export function JsonTree({ value, path = [], lines = OPEN_LINES, actions }: Branch) {
   const [shown, setShown] = useState(PAGE);
   const entries = Object.entries(value);
-  const isBranch = (one: unknown): one is object =>
-    typeof one === 'object' && one !== null && Object.keys(one).length > 0;
+  const isBranch = (one: unknown): one is object => isStructure(one) && Object.keys(one).length > 0;
   const each = Math.floor((lines - entries.length) / Math.max(1, entries.filter(([, one]) => isBranch(one)).length));
   return (
     <ul class="json">
@@ -84,7 +79,7 @@ export function JsonTree({ value, path = [], lines = OPEN_LINES, actions }: Bran
           <Fold key={key} name={key} value={one} path={to} lines={each} actions={actions} />
         ) : (
           <Leaf key={key} name={key} value={one}>
-            {one !== null && typeof one !== 'object' && actions?.(to, one)}
+            {one !== null && !isStructure(one) && actions?.(to, one)}
           </Leaf>
         );
       })}

@@ -2,6 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { refuseSharedResults } from '../api/client';
+import { LongNumber } from '../api/json';
 import { bytes, count, duration, short } from '../frame/figures';
 import { useLoad, usePatientLoad } from '../frame/load';
 import { toMoments, type Range } from '../frame/range';
@@ -337,10 +338,10 @@ function Cell({
 }) {
   const amount = isFigure || typeof value === 'number' ? amountOf(value) : undefined;
   const written = value === null ? '–' : bodyText(value);
-  // A number that names a group, such as a port, is no quantity.
+  // A number that names a group, such as a port, is no quantity. A long one is likely an id.
   const shown =
-    amount && !isGroup
-      ? (amount.unit === 'number' && Number.isInteger(amount.value) ? count : FIGURES[amount.unit])(amount.value)
+    amount && !isGroup && !(value instanceof LongNumber)
+      ? FIGURES[amount.unit](amount.value)
       : TIME.test(written)
         ? dateTime(Date.parse(written))
         : written;

@@ -16,10 +16,22 @@ test('figures have three digits that count, and their unit', () => {
     '2 h 2 min',
   ]);
   expect([0, 0.00001, 0.156, 0.94, 0.99999, 1].map(share)).toEqual(['0%', '< 0.1%', '15.6%', '94%', '> 99.9%', '100%']);
-  expect([0, 0.333, 7.9, 14.23, 2310.4].map(short)).toEqual(['0', '0.33', '7.90', '14.2', '2,310']);
+  expect([0, 0.333, 7.9, 14.23, 2310.4].map(short)).toEqual(['0', '0.333', '7.90', '14.2', '2,310']);
   expect(bytes(1.5 * 1024 ** 3)).toBe('1.50 GiB');
   expect(count(47660)).toBe('47,660');
   setLanguage('ko');
   expect([200e9, 7320e9].map(duration)).toEqual(['3분 20초', '2시간 2분']);
   setLanguage('en');
+});
+
+test('a small figure keeps its significant digits', () => {
+  expect([0.0035, 0.0004, -0.00001234, 1.5e-9, 2e21].map(short)).toEqual([
+    '0.0035',
+    '0.0004',
+    '-0.0000123',
+    '1.5E-9',
+    '2E21',
+  ]);
+  expect(duration(0.25)).toBe('0.25 ns');
+  expect(bytes(-2048)).toBe('-2 KiB');
 });

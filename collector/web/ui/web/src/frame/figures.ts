@@ -3,14 +3,18 @@ import { language } from './texts';
 
 const formats = new Map<string, Intl.NumberFormat>();
 
-function format(digits: number, least = 0): Intl.NumberFormat {
-  const key = `${language.value}${digits}${least}`;
-  let made = formats.get(key);
+function formatWith(key: string, options: Intl.NumberFormatOptions): Intl.NumberFormat {
+  const known = `${language.value} ${key}`;
+  let made = formats.get(known);
   if (!made) {
-    made = new Intl.NumberFormat(language.value, { maximumFractionDigits: digits, minimumFractionDigits: least });
-    formats.set(key, made);
+    made = new Intl.NumberFormat(language.value, options);
+    formats.set(known, made);
   }
   return made;
+}
+
+function format(digits: number, least = 0): Intl.NumberFormat {
+  return formatWith(`${digits} ${least}`, { maximumFractionDigits: digits, minimumFractionDigits: least });
 }
 
 /** A count, whole: `47,660`. */
@@ -18,9 +22,13 @@ export function count(number: number): string {
   return format(0).format(number);
 }
 
-/** Three digits that count: `0.33`, `14.2`, `2,310`. */
+/** Three digits that count: `0.0004`, `0.333`, `14.2`, `2,310`, `1.5E-9`. Only zero is shown as 0. */
 export function short(number: number): string {
   const size = Math.abs(number);
+  if (size === 0) return '0';
+  if (size < 1e-6 || size > Number.MAX_SAFE_INTEGER)
+    return formatWith('scientific', { notation: 'scientific', maximumSignificantDigits: 3 }).format(number);
+  if (size < 1) return formatWith('significant', { maximumSignificantDigits: 3 }).format(number);
   const digits = Number.isInteger(number) || size >= 100 ? 0 : size >= 10 ? 1 : 2;
   return format(digits, digits).format(number);
 }
@@ -28,6 +36,7 @@ export function short(number: number): string {
 /** A duration: `480 ms`, `2.20 s`, `3 min 20 s`. */
 export function duration(nanoseconds: number): string {
   const size = Math.abs(nanoseconds);
+  if (size < 1) return `${short(nanoseconds)} ns`;
   if (size < 1e3) return `${format(0).format(nanoseconds)} ns`;
   if (size < 1e6) return `${digits(nanoseconds / 1e3)} µs`;
   if (size < 9.995e8) return `${digits(nanoseconds / 1e6)} ms`;
@@ -50,7 +59,7 @@ export function bytes(number: number): string {
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
   let unit = 0;
   let left = number;
-  while (left >= 1024 && unit < units.length - 1) {
+  while (Math.abs(left) >= 1024 && unit < units.length - 1) {
     left /= 1024;
     unit += 1;
   }

@@ -2,6 +2,7 @@
 // tenant load the page anew, so nothing of the previous view stays in memory.
 import { computed, effect, signal } from '@preact/signals';
 import { get, open, post, tenant, UNLIMITED, wantsSignIn, type Schemas } from '../api/client';
+import { readJson } from '../api/json';
 import { withoutPrefix } from '../api/prefix';
 import { go, hrefWith } from './router';
 
@@ -59,7 +60,7 @@ export async function signInWithProvider(account: 'usual' | 'other'): Promise<vo
     return_to: withoutPrefix(location.pathname) + location.search + location.hash,
     other_account: account === 'other',
   };
-  const { url } = (await (await post(`${PATH}/oidc`, requested)).json()) as Schemas['LoginPage'];
+  const { url } = (await readJson(await post(`${PATH}/oidc`, requested))) as Schemas['LoginPage'];
   location.assign(url);
 }
 

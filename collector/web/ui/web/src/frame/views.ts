@@ -1,6 +1,7 @@
 // Saved views: named addresses of the page, which the server stores for all users of a tenant.
 import { signal } from '@preact/signals';
 import { address, get, open, type Schemas } from '../api/client';
+import { readJson } from '../api/json';
 
 /** The server stores views without the prefix of a proxy. */
 const BASE = '/ui';
@@ -28,7 +29,7 @@ export async function remove(name: string): Promise<View[]> {
 }
 
 async function all(response: Response): Promise<View[]> {
-  return (savedViews.value = ((await response.json()) as Schemas['Views']).views);
+  return (savedViews.value = ((await readJson(response)) as Schemas['Views']).views);
 }
 
 /**

@@ -1,5 +1,6 @@
 // The API calls of dashboards, and their addresses.
 import { get, post, UNLIMITED, type Schemas } from '../api/client';
+import { readJson } from '../api/json';
 import { hrefOf, param, type Changes } from '../frame/router';
 
 export type Dashboard = Schemas['Dashboard'];
@@ -13,7 +14,7 @@ export const showDashboard = (name: string, signal?: AbortSignal) =>
 /** Makes a change, and returns the dashboard as it is then. */
 export async function alterDashboard(action: 'pin' | 'change' | 'copy', body: object): Promise<ShownDashboard> {
   const response = await post(`/api/v1/dashboards/${action}`, body, undefined, UNLIMITED);
-  return (await response.json()) as ShownDashboard;
+  return (await readJson(response)) as ShownDashboard;
 }
 
 /** The range and the environment that a dashboard opens with, as parameters of the address. */

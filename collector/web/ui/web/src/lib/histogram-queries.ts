@@ -1,7 +1,6 @@
 // What pages write and read in the text of a query about a histogram: its heatmap, its unit, and the search for its spans.
 import { bytes, duration, short } from '../frame/figures';
 import { distance } from '../frame/range';
-import { language } from '../frame/texts';
 import { condition } from './query-syntax';
 import type { Labels } from './lines';
 
@@ -64,11 +63,7 @@ export function figureOf(query: string): (value: number) => string {
     if (value === 0) return '0';
     if (nanoseconds && size * nanoseconds >= 1 && size < 1e9) return duration(value * nanoseconds);
     if (name.endsWith('_bytes') && value >= 1) return bytes(value);
-    const digits = size < 1000 ? { maximumSignificantDigits: 3 } : { maximumFractionDigits: 0 };
-    return value.toLocaleString(
-      language.value,
-      size < 1e-4 || size >= 1e7 ? { notation: 'scientific', maximumSignificantDigits: 3 } : digits,
-    );
+    return short(value);
   };
 }
 

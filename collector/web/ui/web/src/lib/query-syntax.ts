@@ -1,5 +1,6 @@
 // Highlights and completes the text of a query, and adds conditions to it. This file knows only the surface of the search
 // language (docs/reference/query-language.md); the server validates queries.
+import { isNumber } from '../api/json';
 
 export type Kind = 'field' | 'operator' | 'text';
 export interface Token {
@@ -139,7 +140,7 @@ export function bodyField(path: string[]): string {
 
 /** A value behind `=`: in quotes unless it is a plain word or number. */
 export function valueText(value: unknown): string {
-  if (typeof value === 'number' || typeof value === 'boolean') return String(value);
+  if (isNumber(value) || typeof value === 'boolean') return String(value);
   const text = typeof value === 'string' ? value : JSON.stringify(value);
   return /^[\p{L}\p{N}_][\p{L}\p{N}_.-]*$/u.test(text) && !/^(?:AND|OR|NOT|TO)$/.test(text) ? text : quoted(text);
 }

@@ -2,6 +2,7 @@
 import { signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
 import { get, post, type Schemas } from '../api/client';
+import { readJson } from '../api/json';
 import { useLoad, type Loaded } from '../frame/load';
 import { language, texts } from '../frame/texts';
 
@@ -75,7 +76,7 @@ const changedAt = signal(0);
 
 /** Saves or removes an SLO, and returns its name. All views of SLOs then load again. */
 export async function alterSlo(action: 'add' | 'remove', body: object): Promise<string> {
-  const { name } = (await (await post(`/api/v1/slos/${action}`, body)).json()) as Schemas['SloName'];
+  const { name } = (await readJson(await post(`/api/v1/slos/${action}`, body))) as Schemas['SloName'];
   changedAt.value = Date.now();
   return name;
 }

@@ -1,4 +1,5 @@
 // Reads a table that `stats` or `top` made: which columns are groups, what a row stands for, and which lines it gives.
+import { isNumber } from '../api/json';
 import type { Range } from '../frame/range';
 import type { Line } from './lines';
 import { and, condition, tokens } from './query-syntax';
@@ -89,7 +90,7 @@ export interface Amount {
 
 /** A number, or a text such as `1m30.5s` or `2MiB`. */
 export function amountOf(cell: unknown): Amount | undefined {
-  if (typeof cell === 'number') return { value: cell, unit: 'number' };
+  if (isNumber(cell)) return { value: Number(cell), unit: 'number' };
   if (typeof cell !== 'string' || cell.length > 40 || !/^(?:\d+(?:\.\d+)?[a-zA-Zµ]+)+$/.test(cell)) return undefined;
   const terms = [...cell.matchAll(/([\d.]+)([^\d.]+)/g)];
   const sum = (units: Record<string, number>) =>

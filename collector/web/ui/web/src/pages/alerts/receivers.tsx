@@ -1,6 +1,7 @@
 // The receivers of alerts, and the test notification.
 import { useState } from 'preact/hooks';
 import { post, type ApiError, type Schemas } from '../../api/client';
+import { readJson } from '../../api/json';
 import { translated } from '../../lib/error-messages';
 import type { Alerting } from './calls';
 import { text } from './texts';
@@ -64,7 +65,7 @@ export function Receivers({ all, isRequested }: { all: Alerting; isRequested: bo
 
 async function sendTest(receiver: string | undefined): Promise<TestResult[]> {
   const response = await post('/api/v1/alerts/test', { receiver });
-  return ((await response.json()) as { results: TestResult[] }).results;
+  return ((await readJson(response)) as { results: TestResult[] }).results;
 }
 
 function Result({ result }: { result: TestResult | undefined }) {

@@ -1,6 +1,7 @@
 // The list of dashboards, the errors of provisioned files, and the import of a YAML file.
 import { useRef, useState } from 'preact/hooks';
 import { ApiError, post, UNLIMITED, type Schemas } from '../../api/client';
+import { readJson } from '../../api/json';
 import { environmentName } from '../../frame/environment';
 import { count } from '../../frame/figures';
 import { isFile } from '../../frame/file';
@@ -92,7 +93,7 @@ function Import({ children }: { children: string | undefined }) {
   const [conflicting, setConflicting] = useState<File>();
   const apply = async (file: File, force: boolean) => {
     const response = await post('/api/v1/dashboards/apply', { yaml: await file.text(), force }, undefined, UNLIMITED);
-    const { name } = (await response.json()) as Schemas['AppliedDashboard'];
+    const { name } = (await readJson(response)) as Schemas['AppliedDashboard'];
     go(hrefOf('/dashboard', name, {}));
   };
   const choose = () => {

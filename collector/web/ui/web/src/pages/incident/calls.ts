@@ -1,5 +1,6 @@
 // The API calls of the incident page. The fault is a finding; everything else is counted from its query.
 import { getJson, get, post, type Schemas } from '../../api/client';
+import { readJson } from '../../api/json';
 import { present } from '../../frame/file';
 import type { Range } from '../../frame/range';
 import { countsOf, courseOf, rowsOf, within, type Series } from '../../lib/request-series';
@@ -167,7 +168,7 @@ export async function changesOf(fault: Fault, signal: AbortSignal): Promise<Chan
     return { ...figures, steps: figures.steps.filter(isOwn) };
   };
   const sides = { new: await recentSide(counted, side), old: await recentSide(baseline, side) };
-  const { changes } = (await (await post('/api/v1/diff', sides, signal)).json()) as Schemas['Diff'];
+  const { changes } = (await readJson(await post('/api/v1/diff', sides, signal))) as Schemas['Diff'];
   return changes
     .filter(({ kind, effect, peer }) => peer !== null && kinds.includes(kind) && ['worse', 'neutral'].includes(effect))
     .slice(0, CHANGES_MAX);

@@ -55,7 +55,7 @@ test('the lines of a workload lose the words that all its pods begin with', () =
 test('usage says as much as is known', () => {
   expect([0, 0.0004, 0.25, 0.9999, 1.5, 12.34].map(cores)).toEqual([
     '0m',
-    '0.40m',
+    '0.4m',
     '250m',
     '1 core',
     '1.5 cores',

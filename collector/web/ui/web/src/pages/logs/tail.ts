@@ -1,6 +1,7 @@
 // Reads the live tail: server-sent events by `fetch`, since only that can name a tenant in a header. A stream that breaks off is
 // opened again behind the last record that came, so that nothing is lost and nothing comes twice.
 import { address, open, type Record_ } from '../../api/client';
+import { parseJson } from '../../api/json';
 import { noteMissing } from '../../api/missing';
 import { refresh } from '../../frame/session';
 
@@ -71,11 +72,11 @@ export async function tail(
         for (const event of found.events) {
           if (event.id) last = event.id;
           if (event.name === 'message' && event.data)
-            batch.push({ kind: 'record', record: JSON.parse(event.data) as Record_ });
+            batch.push({ kind: 'record', record: parseJson(event.data) as Record_ });
           if (event.name === 'missed')
-            batch.push({ kind: 'missed', records: (JSON.parse(event.data) as { records: number | null }).records });
+            batch.push({ kind: 'missed', records: (parseJson(event.data) as { records: number | null }).records });
           if (event.name === 'missing') {
-            const data = JSON.parse(event.data) as { missing: unknown[] };
+            const data = parseJson(event.data) as { missing: unknown[] };
             noteMissing(data);
             batch.push({ kind: 'missing', isLacking: data.missing.length > 0 });
           }

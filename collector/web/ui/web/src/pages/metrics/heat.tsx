@@ -24,7 +24,7 @@ const COUNTED_WITHIN = 30;
 const DASHES = [[], [6, 3], [2, 3]];
 
 const percentileName = (share: number) => `p${Math.round(share * 100)}`;
-const amount = (number: number) => (Math.abs(number) < 0.01 && number !== 0 ? number.toPrecision(2) : short(number));
+
 const isOf = (labels: Labels) => (example: Example) =>
   Object.entries(labels).every(([name, value]) => name === '__name__' || (example.labels[name] ?? value) === value);
 
@@ -195,7 +195,7 @@ function Behind({ query, histograms: { times, step, all }, chosen, edges, cell: 
         <b>
           {text().between(dateTime(start * 1000), step < 3600 ? clock(end * 1000) : dateTime(end * 1000))}, {values}:
         </b>{' '}
-        {isPerStep(query) ? text().observations(amount(observed)) : text().counted(amount(observed))}
+        {isPerStep(query) ? text().observations(short(observed)) : text().counted(short(observed))}
       </span>
       {traces.slice(0, OFFERED).map(({ trace, value, time }, index) => (
         <a key={trace} href={href(`/trace/${trace}`)}>
@@ -269,7 +269,7 @@ function Table({
               <th scope="row" title={nameOf(one, Object.keys(one.labels))}>
                 {name ? <a href={hrefWith({ series: one === chosen ? null : name })}>{name}</a> : text().histogram}
               </th>
-              <td>{amount(observed)}</td>
+              <td>{short(observed)}</td>
               {values.map((value, index) => (
                 <td key={index}>{value === null ? '–' : figure(value)}</td>
               ))}

@@ -1,4 +1,5 @@
 // Topics, subscriptions, consumers and messages, as a queue-bridge tells them.
+import { readJson } from '../../api/json';
 import { getFromBridge, postToBridge, sendToBridge } from '../../lib/bridges';
 
 export interface Subscription {
@@ -89,7 +90,7 @@ export async function publish({ queue, topic }: Place, body: string, contentType
 /** Returns the number of dropped messages. */
 export async function purge(place: Place): Promise<number> {
   const response = await sendToBridge('queues', place.queue, `${routeOf(place)}/purge`, { method: 'POST' });
-  return ((await response.json()) as { count: number }).count;
+  return ((await readJson(response)) as { count: number }).count;
 }
 
 export function deadLetters(place: Place, signal: AbortSignal): Promise<Letters> {

@@ -14,14 +14,11 @@ type Advice = Runtime['unmeasured'][number];
 const COLOURS = 8;
 const LANGUAGES: Record<string, string> = { java: 'Java', go: 'Go', nodejs: 'Node', python: 'Python', dotnet: '.NET' };
 
-/** Two digits that count, which a rate of collections or a share of a core may need after the point. */
-const small = (value: number) => (value > 0 && value < 0.1 ? String(Number(value.toPrecision(2))) : short(value));
-
 export const FIGURES: Record<RuntimeChart['unit'], (value: number) => string> = {
   bytes,
-  ratio: (value) => (value > 0 && value < 0.01 ? `${small(value * 100)}%` : share(value)),
-  per_second: (value) => `${small(value)}/s`,
-  cores: small,
+  ratio: (value) => (value > 0 && value < 0.01 ? `${short(value * 100)}%` : share(value)),
+  per_second: (value) => `${short(value)}/s`,
+  cores: short,
   count: short,
 };
 
