@@ -238,10 +238,45 @@ test('dead letters are grouped, link to their trace, are redriven singly or toge
   await page.getByText('2 dead letters deleted').waitFor();
 
   await page.getByRole('button', { name: 'Redrive all' }).click();
+  await page.getByRole('button', { name: 'Redrive now' }).click();
   await page.getByText('1 message redriven').waitFor();
   const { messages } = (await post(`${BILLING}/pull`, {})) as { messages: { data: unknown }[] };
   expect(messages.map(({ data }) => data)).toEqual([{ order: 4 }]);
   expect(troubles).toEqual([]);
+  await context.close();
+});
+
+test('only the dead letters that were named are changed, and the count is that of the bridge', async () => {
+  await reject([11, 12, 13, 14, 15], () => 'no stock');
+  const { page, context } = await open(browser, '/ui/queues?topic=orders&of=billing');
+  const left = async () => {
+    const response = await fetch(`${BILLING}/dead-letters`);
+    const { dead_letters } = (await response.json()) as { dead_letters: { data: { order: number } }[] };
+    return dead_letters.map(({ data }) => data.order);
+  };
+  const row = page.locator('.group li').first();
+  await row.getByRole('button', { name: 'Payload' }).click();
+  await page.locator('.group pre', { hasText: /content-type: application\/json.*traceparent: /s }).waitFor();
+  await row.getByRole('checkbox').check();
+  await page.getByRole('button', { name: 'Redrive 1' }).dblclick({ delay: 120 });
+  await page.getByRole('heading', { name: '4 dead letters' }).waitFor();
+  await row.getByRole('button', { name: 'Redrive' }).dblclick({ delay: 120 });
+  await page.getByRole('heading', { name: '3 dead letters' }).waitFor();
+  expect(await left()).toEqual([13, 14, 15]);
+  await post(`${BILLING}/purge`, {});
+
+  await page.route('**/redrive', (route) => route.abort(), { times: 1 });
+  await row.getByRole('button', { name: 'Redrive' }).click();
+  await page.getByRole('alert').getByText('may or may not have been made').waitFor();
+
+  await page.getByRole('button', { name: 'Delete all' }).click();
+  await page.getByRole('alertdialog', { name: 'Delete 3 dead letters permanently?' }).waitFor();
+  await post(`${BILLING}/dead-letters/delete`, { all: true });
+  await reject([16], () => 'no stock');
+  await page.getByRole('button', { name: 'Delete permanently' }).click();
+  await page.getByText('0 dead letters deleted. 3 had already been redriven or deleted.').waitFor();
+  expect(await left()).toEqual([16]);
+  await post(`${BILLING}/dead-letters/delete`, { all: true });
   await context.close();
 });
 

@@ -1,14 +1,10 @@
 // Asks before a change that cannot be undone, makes it, and shows a refusal in the same place.
-import { useState } from 'preact/hooks';
-import { ApiError } from '../api/client';
+import { useLayoutEffect } from 'preact/hooks';
 import { texts } from '../frame/texts';
-import { translated } from '../lib/error-messages';
+import { ChangeError, dropRestOfDoubleClick, useChange } from './change';
 import './bridges.css';
 
-const text = texts({
-  en: { cancel: 'Cancel', silent: 'The server did not respond, so the change may or may not have been made.' },
-  ko: { cancel: '취소', silent: '서버가 응답하지 않아 변경이 적용되었는지 알 수 없습니다.' },
-});
+const text = texts({ en: { cancel: 'Cancel' }, ko: { cancel: '취소' } });
 
 /** Cancel has the focus, so a second Enter changes nothing. */
 const focus = (button: HTMLElement | null) => button?.focus();
@@ -23,27 +19,23 @@ interface ConfirmProps {
 }
 
 export function Confirm({ question, yes, run, close }: ConfirmProps) {
-  const [isRunning, setRunning] = useState(false);
-  const [error, setError] = useState<Error>();
-  const confirm = () => {
-    setRunning(true);
-    run().then(close, (thrown: Error) => {
-      setError(thrown);
-      setRunning(false);
-    });
+  const change = useChange();
+  // The double click that opens a question must neither answer it nor close it.
+  useLayoutEffect(dropRestOfDoubleClick, [question]);
+  const cancel = () => {
+    dropRestOfDoubleClick();
+    close();
   };
   return (
     <div class="error-text sure" role="alertdialog" aria-label={question}>
       <b>{question}</b>
-      <button type="button" class="act" disabled={isRunning} onClick={confirm}>
+      <button type="button" class="act" disabled={change.isBusy} onClick={() => change.run(() => run().then(close))}>
         {yes}
       </button>
-      <button type="button" class="act" ref={focus} onClick={close}>
+      <button type="button" class="act" ref={focus} disabled={change.isBusy} onClick={cancel}>
         {text().cancel}
       </button>
-      {error && (
-        <p role="alert">{error instanceof ApiError && error.isSilence ? text().silent : translated(error.message)}</p>
-      )}
+      <ChangeError error={change.error} />
     </div>
   );
 }

@@ -3,6 +3,8 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { ApiError } from '../api/client';
 import { withPrefix } from '../api/prefix';
 import { pages } from '../pages';
+import { dropRestOfDoubleClick } from '../components/change';
+import { Confirm } from '../components/confirm';
 import { ErrorNotice } from '../components/error-notice';
 import { translated } from '../lib/error-messages';
 import { nameOf } from './keys';
@@ -24,7 +26,7 @@ const text = texts({
     renamed: 'New name for',
     delete: 'Delete',
     sure: 'Delete for everyone',
-    keep: 'Cancel',
+    question: (name: string) => `Delete the view “${name}”?`,
     none: 'No saved views yet. Save the current view to share it with your team.',
     silent: 'The server is not responding. Try again.',
     last: (length: string) => `last ${length}`,
@@ -40,7 +42,7 @@ const text = texts({
     renamed: '새 이름:',
     delete: '삭제',
     sure: '삭제 확인(모든 사용자에게 적용)',
-    keep: '취소',
+    question: (name: string) => `“${name}” 보기를 삭제할까요?`,
     none: '저장된 보기가 없습니다. 현재 보기를 저장해 팀과 공유하세요.',
     silent: '서버가 응답하지 않습니다. 다시 시도하세요.',
     last: (length: string) => `최근 ${length}`,
@@ -64,6 +66,7 @@ export function ViewList() {
   }, [loaded.value]);
 
   const change = async (make: () => Promise<View[]>) => {
+    dropRestOfDoubleClick();
     setProblem('');
     try {
       setChanged(await make());
@@ -108,6 +111,7 @@ export function ViewList() {
             key={view.name}
             view={view}
             change={change}
+            onDeleted={setChanged}
             choose={() => {
               close();
               go(withPrefix(view.path));
@@ -149,9 +153,11 @@ interface Listed {
   choose: () => void;
   /** Says whether it went well. */
   change: (make: () => Promise<View[]>) => Promise<boolean>;
+  /** Gets the views that are left. */
+  onDeleted: (left: View[]) => void;
 }
 
-function Row({ view, choose, change }: Listed) {
+function Row({ view, choose, change, onDeleted }: Listed) {
   const [state, setState] = useState<'calm' | 'renaming' | 'deleting'>('calm');
   const [name, setName] = useState(view.name);
   const { path, query, start, since } = partsOf(view);
@@ -201,24 +207,19 @@ function Row({ view, choose, change }: Listed) {
       >
         <b>{view.name}</b> <span>{[about?.[language.value], query, time].filter(Boolean).join(', ')}</span>
       </a>
-      {state === 'deleting' ? (
-        <>
-          <button class="bad" type="button" onClick={() => void change(() => remove(view.name))}>
-            {text().sure}
-          </button>
-          <button type="button" onClick={() => setState('calm')}>
-            {text().keep}
-          </button>
-        </>
-      ) : (
-        <>
-          <button type="button" aria-label={`${text().rename}: ${view.name}`} onClick={() => setState('renaming')}>
-            {text().rename}
-          </button>
-          <button type="button" aria-label={`${text().delete}: ${view.name}`} onClick={() => setState('deleting')}>
-            {text().delete}
-          </button>
-        </>
+      <button type="button" aria-label={`${text().rename}: ${view.name}`} onClick={() => setState('renaming')}>
+        {text().rename}
+      </button>
+      <button type="button" aria-label={`${text().delete}: ${view.name}`} onClick={() => setState('deleting')}>
+        {text().delete}
+      </button>
+      {state === 'deleting' && (
+        <Confirm
+          question={text().question(view.name)}
+          yes={text().sure}
+          run={() => remove(view.name).then(onDeleted)}
+          close={() => setState('calm')}
+        />
       )}
     </li>
   );

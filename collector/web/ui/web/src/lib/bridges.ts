@@ -25,6 +25,6 @@ export function sendToBridge(kind: BridgeKind, bridge: string, route: string, in
 }
 
 /** Like {@link sendToBridge}, with a body in JSON. */
-export async function postToBridge(kind: BridgeKind, bridge: string, route: string, body: object): Promise<void> {
-  await post(`/api/v1/${kind}/${bridge}/${route}`, body);
+export function postToBridge(kind: BridgeKind, bridge: string, route: string, body: object): Promise<Response> {
+  return post(`/api/v1/${kind}/${bridge}/${route}`, body);
 }

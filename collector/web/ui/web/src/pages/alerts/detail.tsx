@@ -9,14 +9,15 @@ import { carried, range, toIncident } from '../../frame/range';
 import { href } from '../../frame/router';
 import { dateTime, written, zone } from '../../frame/time';
 import { Chart } from '../../components/chart';
+import { Confirm } from '../../components/confirm';
 import { CopyText } from '../../components/copy-text';
 import { findings } from '../../lib/findings';
 import { pipes } from '../../lib/query-syntax';
 import { ErrorNotice } from '../../components/error-notice';
 import { toFault, toService } from '../../components/finding-text';
-import { runbookOf, type Alert, type Alerting, type Curves, type Rule } from './calls';
+import { alter, runbookOf, type Alert, type Alerting, type Curves, type Rule } from './calls';
 import { isBeyond, limitOf, writerOf } from '../../lib/limit';
-import { SilenceAlert, useChange, when } from './silence';
+import { SilenceAlert, when } from './silence';
 import { text } from './texts';
 import { Would } from '../../components/would';
 
@@ -181,18 +182,20 @@ function Plot({ rule, curves: { times, lines } }: { rule: Rule; curves: Curves }
 }
 
 function Remove({ name }: { name: string }) {
-  const [isRequested, setRequested] = useState(false);
-  const { isBusy, run, failure } = useChange();
+  const [isAsking, setAsking] = useState(false);
   return (
-    <span>
-      <button
-        type="button"
-        disabled={isBusy}
-        onClick={() => (isRequested ? run('rules/saved/remove', { name }) : setRequested(true))}
-      >
-        {isRequested ? text().reallyRemove : text().remove}
+    <div>
+      <button type="button" aria-expanded={isAsking} onClick={() => setAsking(!isAsking)}>
+        {text().remove}
       </button>
-      {failure}
-    </span>
+      {isAsking && (
+        <Confirm
+          question={text().removeQuestion(name)}
+          yes={text().reallyRemove}
+          run={() => alter('rules/saved/remove', { name })}
+          close={() => setAsking(false)}
+        />
+      )}
+    </div>
   );
 }

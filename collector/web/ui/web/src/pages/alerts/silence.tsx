@@ -1,35 +1,16 @@
 // The list of silences, the details of one, and the form that silences an alert.
 import { useState } from 'preact/hooks';
-import type { ApiError } from '../../api/client';
 import { count } from '../../frame/figures';
 import { change, param } from '../../frame/router';
 import { dateTime, written } from '../../frame/time';
+import { ChangeError, useChange } from '../../components/change';
 import { SilenceForm, silenceText } from '../../components/silence-form';
-import { translated } from '../../lib/error-messages';
 import { DAYS, matchersText } from '../../lib/silences';
 import { alter, type Alert, type Alerting, type Rule, type Silence } from './calls';
 import { text } from './texts';
 
 /** A time to the minute, with its day unless that is today. */
 export const when = (time: string) => dateTime(Date.parse(time)).slice(0, -3);
-
-/** Runs one change at a time, and says why it failed. */
-export function useChange() {
-  const [state, setState] = useState<'idle' | 'busy' | ApiError>('idle');
-  return {
-    isBusy: state === 'busy',
-    run: (...request: Parameters<typeof alter>) => {
-      setState('busy');
-      alter(...request).then(() => setState('idle'), setState);
-    },
-    failure: typeof state === 'object' && (
-      <span class="error-text" role="alert">
-        {' '}
-        <b>{translated(state.message) || text().silent}</b>
-      </span>
-    ),
-  };
-}
 
 export function SilenceAlert({ alert, rule, all }: { alert: Alert | undefined; rule: Rule; all: Alerting }) {
   const [isWhole, setWhole] = useState(false);
@@ -84,7 +65,7 @@ function timesText({ period, repeat, until }: Silence): string {
 }
 
 export function Why({ silence, all }: { silence: Silence; all: Alerting }) {
-  const { isBusy, run, failure } = useChange();
+  const { isBusy, run, error } = useChange();
   const { by, since, reason, repeat, period } = silence;
   return (
     <p class="remark why">
@@ -92,12 +73,17 @@ export function Why({ silence, all }: { silence: Silence; all: Alerting }) {
       {silence.made_in
         ? text().madeIn(silence.made_in)
         : all.may_change && (
-            <button type="button" class="act" disabled={isBusy} onClick={() => run('silences/end', { id: silence.id })}>
+            <button
+              type="button"
+              class="act"
+              disabled={isBusy}
+              onClick={() => run(() => alter('silences/end', { id: silence.id }))}
+            >
               {repeat ? text().endAll : period.is_active ? text().end : text().cancel}
             </button>
           )}
       {silence.missing_in.length > 0 && ` ${text().missingIn(silence.missing_in.join(', '))}`}
-      {failure}
+      <ChangeError error={error} />
     </p>
   );
 }

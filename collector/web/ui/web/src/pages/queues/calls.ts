@@ -18,12 +18,13 @@ export interface Topic {
   subscriptions: Subscription[];
 }
 
-interface Message {
+export interface Message {
   id: string;
   sequence: number;
   published_at: string;
   attempts: number;
   content_type: string;
+  ordering_key?: string;
   headers?: Record<string, unknown>;
   data?: unknown;
   data_base64?: string;
@@ -61,6 +62,8 @@ export interface Place {
 
 /** Dead letters that are read at a time. */
 const PAGE = 500;
+/** Dead letters that one request lists or names. The bridge allows no larger page. */
+const BATCH = 1000;
 /** Waiting messages that are shown. */
 const PEEKED = 20;
 
@@ -97,13 +100,31 @@ export function deadLetters(place: Place, signal: AbortSignal): Promise<Letters>
   return getFromBridge('queues', place.queue, lettersOf(place), { limit: PAGE }, signal);
 }
 
-/** Which of them: these, or all there are. */
-export type Meant = { sequences: number[] } | { all: true };
+export const sequencesOf = (letters: Letter[]): number[] => letters.map(({ sequence }) => sequence);
 
-export const sendBack = (place: Place, meant: Meant) =>
-  postToBridge('queues', place.queue, `${lettersOf(place)}/redrive`, meant);
-export const remove = (place: Place, meant: Meant) =>
-  postToBridge('queues', place.queue, `${lettersOf(place)}/delete`, meant);
+/** The sequences of a page and of those after it. It stops at the page that reaches `wanted`, since more may keep dying. */
+export async function sequencesFrom(place: Place, first: Letters, wanted: number): Promise<number[]> {
+  const sequences = sequencesOf(first.dead_letters);
+  let from = first.next;
+  while (from !== undefined && sequences.length < wanted) {
+    const limit = Math.min(BATCH, wanted - sequences.length);
+    const page = await getFromBridge<Letters>('queues', place.queue, lettersOf(place), { from, limit });
+    sequences.push(...sequencesOf(page.dead_letters));
+    from = page.next;
+  }
+  return sequences;
+}
+
+export type Action = 'redrive' | 'delete';
+
+/** Redrives or deletes exactly these dead letters. Yields the number that the bridge has changed, batch by batch. */
+export async function* changeLetters(place: Place, action: Action, sequences: number[]): AsyncGenerator<number> {
+  for (let start = 0; start < sequences.length; start += BATCH) {
+    const batch = { sequences: sequences.slice(start, start + BATCH) };
+    const response = await postToBridge('queues', place.queue, `${lettersOf(place)}/${action}`, batch);
+    yield ((await response.json()) as { count: number }).count;
+  }
+}
 
 export interface Group {
   reason: string;
@@ -130,6 +151,20 @@ function fixed(error: string): string {
   return (error.split('\n')[0] ?? '')
     .replace(/\b(?:[0-9a-f]{8}-[0-9a-f-]{27}|(?=[a-f]*\d)[0-9a-f]{8,}|\d[\d.,:]*)/gi, '…')
     .slice(0, 300);
+}
+
+/** The id, the content type and the headers of a message, one a line. */
+export function headersOf({ id, content_type, ordering_key, headers = {} }: Message): string {
+  const own = Object.entries({ id, 'content-type': content_type, 'ordering-key': ordering_key });
+  return [...own, ...Object.entries(headers)]
+    .filter(([, value]) => value !== undefined)
+    .map(([name, value]) => `${name}: ${typeof value === 'string' ? value : JSON.stringify(value)}`)
+    .join('\n');
+}
+
+/** The bytes of a payload that is shown as base64; undefined for text. */
+export function binarySizeOf({ data_base64 }: Message): number | undefined {
+  return data_base64 === undefined ? undefined : atob(data_base64).length;
 }
 
 /** The trace that a message was published in. */

@@ -1,29 +1,34 @@
 // The dead letters of a subscription: grouped by reason and error, each with its trace, sent back or deleted.
+// Every request names its dead letters by sequence, so one that dies after the user has looked is never included.
 import { useState } from 'preact/hooks';
-import type { ApiError } from '../../api/client';
 import { count } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
 import { toMoments } from '../../frame/range';
 import { href } from '../../frame/router';
 import { dateTime } from '../../frame/time';
+import { ChangeError, useChange } from '../../components/change';
 import { Confirm } from '../../components/confirm';
 import { ErrorNotice } from '../../components/error-notice';
 import {
+  changeLetters,
   deadLetters,
   grouped,
-  payloadOf,
-  remove,
-  sendBack,
+  sequencesFrom,
+  sequencesOf,
   traceOf,
+  type Action,
   type Group,
   type Letter,
-  type Meant,
   type Place,
 } from './calls';
+import { Content } from './content';
+import { usePolling } from './polling';
 import { text } from './texts';
 
 /** Dead letters shown per group until the user asks for the rest. */
 const SHOWN = 5;
+/** One dead letter may replace another while their number stays the same. */
+const LOOK_MS = 10_000;
 
 interface Wanted {
   place: Place;
@@ -33,68 +38,96 @@ interface Wanted {
   changed: () => void;
 }
 
+/** What the user is asked to confirm. */
+interface Request {
+  action: Action;
+  sequences: number[];
+}
+
 export function Dead({ place, number, changed }: Wanted) {
   // A change of the number is news of dead letters.
-  const { value, error, again } = useLoad(`dead ${JSON.stringify(place)} ${number}`, (signal) =>
-    deadLetters(place, signal),
-  );
+  const loaded = useLoad(`dead ${JSON.stringify(place)} ${number}`, (signal) => deadLetters(place, signal));
+  const { value, error, again } = loaded;
+  usePolling(loaded, number > 0 ? LOOK_MS : undefined);
   const [chosen, setChosen] = useState(new Set<number>());
-  const [confirming, setConfirming] = useState<{ meant: Meant; number: number } | null>(null);
+  const [confirming, setConfirming] = useState<Request | null>(null);
   const [notice, setNotice] = useState('');
-  const [problem, setProblem] = useState<ApiError>();
+  const change = useChange();
   const letters = value?.dead_letters ?? [];
-  const done = (what: string) => {
-    setNotice(what);
-    setProblem(undefined);
-    setChosen(new Set());
-    again();
-    changed();
-  };
-  const redrive = (meant: Meant, size: number) =>
-    sendBack(place, meant).then(() => done(text().done(count(size))), setProblem);
+  const selected = sequencesOf(letters).filter((sequence) => chosen.has(sequence));
   const choose = (sequences: number[], isOn: boolean) => {
-    const next = new Set(chosen);
-    for (const sequence of sequences)
-      if (isOn) next.add(sequence);
-      else next.delete(sequence);
-    setChosen(next);
+    const some = new Set(sequences);
+    setChosen((before) => new Set(isOn ? [...before, ...some] : [...before].filter((one) => !some.has(one))));
   };
-  const [meant, size]: [Meant, number] = chosen.size
-    ? [{ sequences: [...chosen] }, chosen.size]
-    : [{ all: true }, number];
-  if (number === 0 && !notice) return null;
+  const send = async ({ action, sequences }: Request) => {
+    let total = 0;
+    setNotice('');
+    try {
+      // If a batch fails, the notice still tells what the earlier ones did.
+      for await (const batch of changeLetters(place, action, sequences)) {
+        total += batch;
+        setNotice(text().changed[action](count(total)));
+      }
+      const absent = sequences.length - total;
+      if (absent > 0) setNotice(`${text().changed[action](count(total))}. ${text().absent(count(absent))}`);
+      choose(sequences, false);
+    } finally {
+      again();
+      changed();
+    }
+  };
+  const redrive = (sequences: number[]) => change.run(() => send({ action: 'redrive', sequences }));
+  const askAboutAll = (action: Action) =>
+    change.run(async () => value && setConfirming({ action, sequences: await sequencesFrom(place, value, number) }));
+  const isSome = selected.length > 0;
+  if (number === 0 && !notice && !confirming && !change.error) return null;
   return (
     <section class="listed dead">
       <div class="bar">
         <h2>{text().dead(count(number))}</h2>
         {letters.length > 0 && (
           <>
-            <button type="button" class="act" onClick={() => void redrive(meant, size)}>
-              {chosen.size ? text().backChosen(count(size)) : text().backAll}
+            <button
+              type="button"
+              class="act"
+              disabled={change.isBusy}
+              onClick={() => (isSome ? redrive(selected) : askAboutAll('redrive'))}
+            >
+              {isSome ? text().backChosen(count(selected.length)) : text().backAll}
             </button>
-            <button type="button" class="act" onClick={() => setConfirming({ meant, number: size })}>
-              {chosen.size ? text().deleteChosen(count(size)) : text().deleteAll}
+            <button
+              type="button"
+              class="act"
+              disabled={change.isBusy}
+              onClick={() =>
+                isSome ? setConfirming({ action: 'delete', sequences: selected }) : askAboutAll('delete')
+              }
+            >
+              {isSome ? text().deleteChosen(count(selected.length)) : text().deleteAll}
             </button>
           </>
         )}
       </div>
       <p role="status">{notice}</p>
+      <ChangeError error={change.error} />
       {confirming && (
         <Confirm
-          question={text().sure(count(confirming.number))}
-          yes={text().sureYes}
-          run={() => remove(place, confirming.meant).then(() => done(text().gone(count(confirming.number))))}
+          question={text().sure[confirming.action](count(confirming.sequences.length))}
+          yes={text().sureYes[confirming.action]}
+          run={() => send(confirming)}
           close={() => setConfirming(null)}
         />
       )}
-      {(problem ?? error) && <ErrorNotice error={(problem ?? error) as ApiError} again={again} />}
+      {error && <ErrorNotice error={error} again={again} />}
       {grouped(letters).map((group) => (
         <OfGroup
           key={group.reason + group.error}
           group={group}
           chosen={chosen}
           choose={choose}
-          back={(sequences) => void redrive({ sequences }, sequences.length)}
+          back={(sequences) =>
+            sequences.length > 1 ? setConfirming({ action: 'redrive', sequences }) : redrive(sequences)
+          }
         />
       ))}
       {value?.next !== undefined && <p class="cut">{text().first(count(letters.length), count(number))}</p>}
@@ -112,7 +145,7 @@ interface OfGroupWanted {
 function OfGroup({ group, chosen, choose, back }: OfGroupWanted) {
   const [showsAll, setShowsAll] = useState(false);
   const { letters } = group;
-  const sequences = letters.map(({ sequence }) => sequence);
+  const sequences = sequencesOf(letters);
   const shown = showsAll ? letters : letters.slice(0, SHOWN);
   return (
     <section class="group">
@@ -194,12 +227,7 @@ function Row({ letter, isChosen, choose, back }: RowWanted) {
           {text().back}
         </button>
       </span>
-      {isOpen && (
-        <pre class="settings" tabIndex={0}>
-          {letter.error && `${letter.error}\n\n`}
-          {payloadOf(letter)}
-        </pre>
-      )}
+      {isOpen && <Content message={letter} error={letter.error} />}
     </li>
   );
 }

@@ -1,8 +1,7 @@
 // The queues: which subscriptions are stuck, what waits and for how long. An open subscription takes the place of the table.
-import { useEffect } from 'preact/hooks';
 import { withPrefix } from '../../api/prefix';
 import { count, duration } from '../../frame/figures';
-import { useLoad, type Loaded } from '../../frame/load';
+import { useLoad } from '../../frame/load';
 import { hrefWith, param } from '../../frame/router';
 import { useTitle } from '../../frame/title';
 import { BridgeChoice, useBridge } from '../../components/bridge-choice';
@@ -12,6 +11,7 @@ import { sought } from '../../lib/linked-row';
 import '../../components/bridges.css';
 import { topics, type Subscription, type Topic } from './calls';
 import { currentRates, verdictOf, type Rates, type Verdict } from './flow';
+import { usePolling } from './polling';
 import { Opened } from './subscription';
 import { text } from './texts';
 import './queues.css';
@@ -37,13 +37,6 @@ interface Row {
   subscription: Subscription;
   rates: Rates;
   verdict: Verdict | undefined;
-}
-
-function usePolling({ value, error, again }: Loaded<unknown>, intervalMs: number): void {
-  useEffect(() => {
-    const next = setTimeout(again, intervalMs);
-    return () => clearTimeout(next);
-  }, [value, error]);
 }
 
 const rankOf = ({ verdict }: Row) => (verdict === 'stuck' ? 0 : verdict === 'behind' ? 1 : 2);

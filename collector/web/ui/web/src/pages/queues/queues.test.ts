@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { grouped, payloadOf, traceOf, type Letter } from './calls';
+import { binarySizeOf, grouped, headersOf, payloadOf, traceOf, type Letter } from './calls';
 import { verdictOf } from './flow';
 
 test.each([
@@ -59,6 +59,12 @@ test('a message leads to the trace that it was published in, when it names one',
   for (const headers of [undefined, {}, { traceparent: 'javascript:alert(1)' }, { traceparent: { amqp_type: 'S' } }]) {
     expect(traceOf(letter(1, '', headers ? { headers } : {}))).toBeNull();
   }
+});
+
+test('a message shows its content type and its headers, and tells a binary payload from text', () => {
+  const binary = letter(1, '', { content_type: 'image/png', headers: { id: 'own' }, data_base64: 'AAE=' });
+  expect(headersOf(binary)).toBe('id: m1\ncontent-type: image/png\nid: own');
+  expect([binary, letter(2, '', { data: 'AAE=' })].map(binarySizeOf)).toEqual([2, undefined]);
 });
 
 test('payloads are shown as texts', () => {

@@ -1,6 +1,6 @@
 // One subscription: its figures and history, dead letters, consumers and waiting messages, with publish and purge.
-import { useEffect, useState } from 'preact/hooks';
-import { count, duration } from '../../frame/figures';
+import { useState } from 'preact/hooks';
+import { bytes, count, duration } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
 import { href } from '../../frame/router';
 import { dateTime } from '../../frame/time';
@@ -8,6 +8,7 @@ import { Confirm } from '../../components/confirm';
 import { translated } from '../../lib/error-messages';
 import { ErrorNotice } from '../../components/error-notice';
 import {
+  binarySizeOf,
   consumers,
   payloadOf,
   peek,
@@ -19,9 +20,11 @@ import {
   type Topic,
   type Unsettled,
 } from './calls';
+import { Content } from './content';
 import { Dead } from './dead';
 import type { Rates } from './flow';
 import { History } from './history';
+import { usePolling } from './polling';
 import { text } from './texts';
 
 const CONSUMERS_LOOK_MS = 10_000;
@@ -66,11 +69,9 @@ export function Opened({ queue, topic, subscription, rates, changed }: OpenedPro
 }
 
 function Consumers({ place }: { place: Place }) {
-  const { value, error, again } = useLoad('consumers', (signal) => consumers(place, signal));
-  useEffect(() => {
-    const next = setTimeout(again, CONSUMERS_LOOK_MS);
-    return () => clearTimeout(next);
-  }, [value, error]);
+  const loaded = useLoad('consumers', (signal) => consumers(place, signal));
+  const { value, error, again } = loaded;
+  usePolling(loaded, CONSUMERS_LOOK_MS);
   return (
     <section class="listed consumers">
       <h2>{text().consumers}</h2>
@@ -175,16 +176,19 @@ function Messages({ place, depth, receivers, changed }: MessagesProps) {
 
 function MessageRow({ message }: { message: Unsettled }) {
   const [isOpen, setOpen] = useState(false);
-  const [trace, payload] = [traceOf(message), payloadOf(message)];
+  const trace = traceOf(message);
+  const size = binarySizeOf(message);
   const state = [
     message.is_in_flight && text().flight,
     message.attempts > 0 && text().attempts(count(message.attempts)),
   ];
-  const headers = Object.entries({ id: message.id, 'content-type': message.content_type, ...message.headers });
   return (
     <li>
       <time>{dateTime(Date.parse(message.published_at))}</time>
-      <code>{payload.slice(0, 300)}</code>
+      <code>
+        {size !== undefined && `${text().binary(bytes(size))} `}
+        {payloadOf(message).slice(0, 300)}
+      </code>
       <span>{state.filter(Boolean).join(', ')}</span>
       {trace && (
         <a class="act" href={href(`/trace/${trace}`)}>
@@ -194,14 +198,7 @@ function MessageRow({ message }: { message: Unsettled }) {
       <button type="button" class="act" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
         {text().content}
       </button>
-      {isOpen && (
-        <pre class="settings" tabIndex={0}>
-          {headers
-            .map(([name, value]) => `${name}: ${typeof value === 'string' ? value : JSON.stringify(value)}\n`)
-            .join('')}
-          {`\n${payload}`}
-        </pre>
-      )}
+      {isOpen && <Content message={message} />}
     </li>
   );
 }
