@@ -107,14 +107,14 @@ test('a metric is filtered and split without PromQL, and a query that the contro
   await page.getByLabel('Add label to filter by').selectOption('job');
   await page.getByLabel('Operator for job').selectOption('!=');
   await page.getByLabel('Value of job').selectOption('payment');
-  await query().toBe('sum by (method) (rate(shop_orders_total{job!="payment"}[5m]))');
+  await query().toBe('sum by (method) (rate(shop_orders_total{job!="payment"}[5m + step()]))');
   await page.locator('.series tbody', { hasText: 'method=' }).waitFor();
   await page.locator('.cm-content', { hasText: 'job!="payment"' }).click();
   await page.keyboard.press('End');
   await page.keyboard.type(' * 60 ');
   await page.keyboard.press('Enter');
   await page.locator('.builder').waitFor({ state: 'detached' });
-  await query().toBe('sum by (method) (rate(shop_orders_total{job!="payment"}[5m])) * 60');
+  await query().toBe('sum by (method) (rate(shop_orders_total{job!="payment"}[5m + step()])) * 60');
 
   await page.getByRole('link', { name: 'All metrics' }).click();
   await page.locator('.metrics a', { hasText: 'http_server_request_duration_seconds' }).click();

@@ -273,7 +273,8 @@ test('statistics are drawn, sorted and exported, and a row leads to its records'
   const rows = readFileSync(await download.path(), 'utf8')
     .trim()
     .split('\r\n');
-  expect([rows[0], rows.length]).toEqual(['service,time,count()', counts.length + 1]);
+  expect(rows[0]).toMatch(/^service,time \(.+\),count\(\)$/);
+  expect(rows.length).toBe(counts.length + 1);
   // The first and the last step of the range are only partly in it.
   const times = rows.slice(1).map((row) => row.split(',')[1] ?? '');
   const whole = times.findIndex((time) => time !== times.toSorted()[0] && time !== times.toSorted().at(-1));

@@ -15,10 +15,19 @@ import { saveCsv } from '../lib/csv';
 import { ChartActions } from './chart-actions';
 import { bodyText } from './message';
 import { PartialNotice, ErrorNotice, SampledNotice } from './error-notice';
-import { amountOf, curvesOf, groupingOf, orderOf, recordsOf, sortedBy, spanning, type Curves } from '../lib/statistics';
+import {
+  amountOf,
+  curvesOf,
+  groupingOf,
+  isTime,
+  orderOf,
+  recordsOf,
+  sortedBy,
+  spanning,
+  type Curves,
+} from '../lib/statistics';
 import './table.css';
 
-const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z$/;
 /** Rows of a table that are loaded, which is the most that the server gives, and rows that are shown at first. */
 const [ROWS_MAX, SHOWN] = [10_000, 200];
 const FIGURES = { number: short, duration, bytes };
@@ -221,7 +230,7 @@ function Rows({
                 {text().draw(column)}
               </button>
             ))}
-          <button type="button" onClick={() => saveCsv('table.csv', [columns, ...rows])}>
+          <button type="button" onClick={() => saveCsv('table.csv', columns, rows)}>
             {text().exports}
           </button>
           <ChartActions
@@ -342,7 +351,7 @@ function Cell({
   const shown =
     amount && !isGroup && !(value instanceof LongNumber)
       ? FIGURES[amount.unit](amount.value)
-      : TIME.test(written)
+      : isTime(written)
         ? dateTime(Date.parse(written))
         : written;
   return (

@@ -19,7 +19,8 @@ const text = texts({
     zone: 'Time zone',
     set: 'Apply',
     local: 'Browser time',
-    invalid: 'Enter times as 2026-12-18 03:07 or 03:07, with the start before the end.',
+    invalid:
+      'Enter times that exist, as 2026-12-18 03:07, 03:07 or 2026-12-18T03:07:00Z, with the start before the end.',
     last: (back: string) => (back === '1h' ? 'last hour' : `last ${LENGTHS.en[back as Back] ?? back}`),
   },
   ko: {
@@ -30,7 +31,8 @@ const text = texts({
     zone: '시간대',
     set: '적용',
     local: '브라우저 시간',
-    invalid: '2026-12-18 03:07 또는 03:07 형식으로 입력하세요. 시작 시각은 종료 시각보다 빨라야 합니다.',
+    invalid:
+      '실제로 있는 날짜와 시각을 2026-12-18 03:07, 03:07 또는 2026-12-18T03:07:00Z 형식으로 입력하세요. 시작 시각은 종료 시각보다 빨라야 합니다.',
     last: (back: string) => `최근 ${LENGTHS.ko[back as Back] ?? back}`,
   },
 });

@@ -5,6 +5,7 @@ import { useEffect } from 'preact/hooks';
 import { sharedSince } from '../api/client';
 import { isFile, present } from './file';
 import { change, param, path, place, type Changes } from './router';
+import { parse } from './time';
 
 export interface Range {
   /** Milliseconds since 1970. */
@@ -81,14 +82,8 @@ export function range(): Range {
   const back = since();
   const newest = isAligned.value ? alignedEnd(now.value) : now.value;
   if (back) return { start: newest - (distance(back) ?? 36e5), end: newest };
-  const end = moment(param('end')) ?? now.value;
-  return { start: Math.min(moment(param('start')) ?? end - 36e5, end - 1), end };
-}
-
-function moment(text: string): number | null {
-  if (text === '') return null;
-  const time = Date.parse(text);
-  return Number.isNaN(time) ? null : time;
+  const end = parse(param('end')) ?? now.value;
+  return { start: Math.min(parse(param('start')) ?? end - 36e5, end - 1), end };
 }
 
 /** The changes of the address that make a range. */

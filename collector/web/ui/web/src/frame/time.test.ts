@@ -24,3 +24,22 @@ test('what a person writes is read in the zone, through changes of clocks', () =
   expect(parse('2026-12-18', 'Asia/Seoul')).toBe(Date.parse('2026-12-17T15:00:00Z'));
   for (const wrong of ['', 'tomorrow', '25:99', '2026-13-01']) expect(parse(wrong, 'UTC'), wrong).toBeNull();
 });
+
+test('a day that does not exist is refused, and a time with an offset is that moment', () => {
+  for (const wrong of ['2027-02-30', '2027-04-31 10:00', '2027-02-29T10:00:00Z', '10:00Z', '2027-01-05 10:00+25:00'])
+    expect(parse(wrong, 'UTC'), wrong).toBeNull();
+  const at = Date.parse('2027-01-05T14:55:00Z');
+  for (const same of [
+    '2027-01-05T14:55:00Z',
+    '2027-01-05 23:55 +09:00',
+    '2027-01-05T09:55:00-0500',
+    '2027-01-05 14:55 UTC',
+  ])
+    expect(parse(same, 'Asia/Seoul'), same).toBe(at);
+  expect(parse('2027-01-05T14:55:00.123456789Z', 'Asia/Seoul')).toBe(at + 123);
+  expect(parse('2027-01-05 23:55:00,5', 'Asia/Seoul')).toBe(at + 500);
+});
+
+test('a time of another year says so', () => {
+  expect(dateTime(moment, 'UTC', moment + 365 * 864e5)).toBe('18 Dec 2026 03:07:12');
+});

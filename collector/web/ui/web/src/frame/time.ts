@@ -61,21 +61,28 @@ export function precise(milliseconds: number, zoned = zone()): string {
   return `${clock(milliseconds, zoned)}.${String(rest).padStart(3, '0')}`;
 }
 
-/** `18 Dec`, in Korean `12월 18일` */
-export function day(milliseconds: number, zoned = zone()): string {
+/** `18 Dec`, in Korean `12월 18일`. A day of another year than that of `now` has its year. */
+export function day(milliseconds: number, zoned = zone(), now = Date.now()): string {
   const locale = language.value === 'ko' ? 'ko-KR' : 'en-GB';
-  return format(zoned, { day: 'numeric', month: 'short' }, locale).format(milliseconds);
+  const years = format(zoned, { year: 'numeric' });
+  const year = years.format(milliseconds) === years.format(now) ? undefined : 'numeric';
+  return format(zoned, { day: 'numeric', month: 'short', year }, locale).format(milliseconds);
+}
+
+/** `2026-12-18` */
+export function date(milliseconds: number, zoned = zone()): string {
+  return format(zoned, { year: 'numeric', month: '2-digit', day: '2-digit' }, 'en-CA').format(milliseconds);
 }
 
 /** `2026-12-18 03:07:12`, as the picker reads it. */
 export function written(milliseconds: number, zoned = zone()): string {
-  return `${format(zoned, { year: 'numeric', month: '2-digit', day: '2-digit' }, 'en-CA').format(milliseconds)} ${clock(milliseconds, zoned)}`;
+  return `${date(milliseconds, zoned)} ${clock(milliseconds, zoned)}`;
 }
 
 /** A time with its day where it is not of today: `03:07:12` or `18 Dec 03:07:12`. */
 export function dateTime(milliseconds: number, zoned = zone(), now = Date.now()): string {
   const time = clock(milliseconds, zoned);
-  return day(milliseconds, zoned) === day(now, zoned) ? time : `${day(milliseconds, zoned)} ${time}`;
+  return date(milliseconds, zoned) === date(now, zoned) ? time : `${day(milliseconds, zoned, now)} ${time}`;
 }
 
 /** Milliseconds since 1970 of the API's nanoseconds, with what is below a millisecond as a fraction. */
@@ -96,13 +103,24 @@ function offset(milliseconds: number, zoned: string): number {
   return Date.parse(`${written(whole, zoned).replace(' ', 'T')}Z`) - whole;
 }
 
-/** Reads `2026-12-18 03:07:12`, `2026-12-18 03:07`, `2026-12-18` or `03:07` (of today) in a zone; null when it is none. */
+const TYPED =
+  /^(?:(\d{4}-\d\d-\d\d)(?:[T ]+|$))?(?:(\d{1,2}:\d\d)(?:(:\d\d)(?:[.,](\d{1,9}))?)? ?(Z|UTC|[+-]\d\d:?\d\d)?)?$/i;
+
+/**
+ * Reads `2026-12-18 03:07:12.795`, `2026-12-18 03:07`, `2026-12-18` or `03:07` (of today) in a zone, and
+ * `2026-12-18T03:07:12Z` or `2026-12-18 12:07 +09:00` in their own. Returns null for a time that does not exist.
+ */
 export function parse(text: string, zoned = zone(), now = present()): number | null {
-  const found = /^(?:(\d{4}-\d\d-\d\d)(?:[T ]+|$))?(?:(\d{1,2}:\d\d)(:\d\d)?)?$/.exec(text.trim());
-  if (!found || (!found[1] && !found[2])) return null;
-  const date = found[1] ?? written(now, zoned).slice(0, 10);
-  const asUtc = Date.parse(`${date}T${(found[2] ?? '00:00').padStart(5, '0')}${found[3] ?? ':00'}Z`);
+  const [, typedDate, time, seconds = ':00', fraction = '', ahead] = TYPED.exec(text.trim()) ?? [];
+  if (!typedDate && (!time || ahead)) return null;
+  const ofDay = typedDate ?? date(now, zoned);
+  // `Date` takes 30 February for 2 March.
+  if (new Date(ofDay).toJSON()?.slice(0, 10) !== ofDay) return null;
+  const wallTime = `${ofDay}T${(time ?? '00:00').padStart(5, '0')}${seconds}.${fraction.padEnd(3, '0').slice(0, 3)}`;
+  const suffix = ahead && /^[+-]/.test(ahead) ? `${ahead.slice(0, 3)}:${ahead.slice(-2)}` : 'Z';
+  const asUtc = Date.parse(wallTime + suffix);
   if (Number.isNaN(asUtc)) return null;
+  if (ahead) return asUtc;
   // The offset at the guess may be that of the other side of a change of clocks; the second look settles it.
   const guess = asUtc - offset(asUtc, zoned);
   return asUtc - offset(guess, zoned);

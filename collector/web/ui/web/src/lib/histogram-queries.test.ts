@@ -1,5 +1,13 @@
 import { expect, test } from 'vitest';
-import { curveFigureOf, figureOf, heatQuery, heatQueryOf, reachOf, spanSearch } from './histogram-queries';
+import {
+  curveFigureOf,
+  figureOf,
+  followingStep,
+  heatQuery,
+  heatQueryOf,
+  reachOf,
+  spanSearch,
+} from './histogram-queries';
 
 test('a query about one histogram leads to its heatmap, with its matchers', () => {
   expect(heatQueryOf('histogram_quantile(0.9, sum by (le) (rate(a_bucket{b="}["}[5m])))')).toBe(
@@ -68,4 +76,16 @@ test('a curve has the unit of its metric only where the query keeps it', () => {
   ]) {
     expect(written(query, 2048), query).toBe('2,048');
   }
+});
+
+test('a window that skips samples between two steps is made to follow the step', () => {
+  const query = 'rate(a{b="[1m]"}[5m]) / increase(c[2h]) + max_over_time(d[30m]) + max_over_time(e[1m:10s])';
+  expect(followingStep(query, 1800)).toBe(
+    'rate(a{b="[1m]"}[5m + step()]) / increase(c[2h]) + max_over_time(d[30m]) + max_over_time(e[1m:10s])',
+  );
+  expect(followingStep(query, 60)).toBe(query);
+  expect(reachOf('rate(a[5m + step()])', 1800)).toBe(2100);
+  expect(curveFigureOf('sum(rate(a_bytes_sum[5m + step()])) / sum(rate(a_bytes_count[5m + step()]))')(2048)).toBe(
+    '2 KiB',
+  );
 });

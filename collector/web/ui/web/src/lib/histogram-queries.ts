@@ -47,7 +47,16 @@ export const secondsOf = (query: string, value: number) =>
 
 /** The seconds before its time that a value is about. */
 export function reachOf(query: string, step: number): number {
-  return Math.max(step, (distance(/\[\s*(\w+)\s*\]/.exec(query)?.[1] ?? '') ?? 0) / 1000);
+  const [, window = '', follows] = /\[\s*(\w+)\s*(\+\s*step\(\)\s*)?\]/.exec(query) ?? [];
+  const seconds = (distance(window) ?? 0) / 1000;
+  return follows ? seconds + step : Math.max(step, seconds);
+}
+
+/** Adds the step, in seconds, to each window that is shorter: `rate(a[5m])` becomes `rate(a[5m + step()])`. */
+export function followingStep(query: string, step: number): string {
+  return query.replace(/"(?:[^"\\]|\\.)*"?|'(?:[^'\\]|\\.)*'?|`[^`]*`?|\[\s*(\w+)\s*\]/g, (found, window?: string) =>
+    window && (distance(window) ?? Infinity) < step * 1000 ? `[${window} + step()]` : found,
+  );
 }
 
 /** The nanoseconds in the unit of a metric; 0 if it is not a duration. */
@@ -105,7 +114,7 @@ const AGGREGATED = new RegExp(String.raw`^\s*(?:sum|avg|min|max)${GROUPING}\s*\(
 const QUANTILE = new RegExp(
   String.raw`^\s*histogram_quantile\([\d.\s]+,\s*(?:sum${GROUPING}\s*\(\s*)?(?:rate|increase)\((${SELECTOR})\s*\[[^\]]*\][\s)]*${GROUPING}[\s)]*$`,
 );
-const MEAN = /^sum[^{]*\(rate\(([\w:]+)_sum(\{.*\})?\[5m\]\)\) \/ sum[^{]*\(rate\(\1_count\2\[5m\]\)\)$/;
+const MEAN = /^sum[^{]*\(rate\(([\w:]+)_sum(\{.*\})?(\[[^\]]*\])\)\) \/ sum[^{]*\(rate\(\1_count\2\3\)\)$/;
 
 /** Writes the values of curves: in the unit of their metric if the query certainly keeps it. */
 export function curveFigureOf(query: string): (value: number) => string {

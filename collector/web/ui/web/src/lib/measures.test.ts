@@ -65,3 +65,7 @@ test('the time buckets of a panel grow with a long range, and nothing else in it
   expect(withBucketsFor(query('30s'), { start: 0, end: 7 * 86_400_000 }, 360)).toBe(query('30m'));
   expect(withBucketsFor('* | stats count() by 1s', { start: 0, end: 3_600_000 }, 360)).toBe('* | stats count() by 10s');
 });
+
+test('an alert on a chart whose window follows the step measures the fixed part', () => {
+  expect(measured('promql', 'chart', 'sum(rate(a_total[5m + step()]))')[0]).toContain('sum(rate(a_total[5m]))');
+});

@@ -37,7 +37,7 @@ function promqlMeasures({ query, kind, unit, legend, overlays = [] }: ChartDescr
   const measure = (name: string, q: string, known: string): Measure => ({
     name,
     language: 'promql',
-    q: q.replace(/\[\s*step\(\)\s*\]/g, `[${STEP}]`),
+    q: q.replace(/\[\s*step\(\)\s*\]/g, `[${STEP}]`).replace(/\[\s*(\w+)\s*\+\s*step\(\)\s*\]/g, '[$1]'),
     unit: (Object.hasOwn(UNITS, known) && UNITS[known]) || 'number',
   });
   if (kind === 'heatmap') {

@@ -82,6 +82,15 @@ export function groupingOf(q: string): Grouping | undefined {
   return { before: stages.slice(0, at).join(' | ').trim(), groups };
 }
 
+/** Whether a cell is a time, as the server writes it. */
+export function isTime(cell: unknown): boolean {
+  return (
+    typeof cell === 'string' &&
+    /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z$/.test(cell) &&
+    !Number.isNaN(Date.parse(cell))
+  );
+}
+
 export interface Amount {
   /** Nanoseconds, bytes, or the number itself. */
   value: number;
@@ -91,7 +100,7 @@ export interface Amount {
 /** A number, or a text such as `1m30.5s` or `2MiB`. */
 export function amountOf(cell: unknown): Amount | undefined {
   if (isNumber(cell)) return { value: Number(cell), unit: 'number' };
-  if (typeof cell !== 'string' || cell.length > 40 || !/^(?:\d+(?:\.\d+)?[a-zA-Zµ]+)+$/.test(cell)) return undefined;
+  if (typeof cell !== 'string' || cell.length > 40 || !/^-?(?:\d+(?:\.\d+)?[a-zA-Zµ]+)+$/.test(cell)) return undefined;
   const terms = [...cell.matchAll(/([\d.]+)([^\d.]+)/g)];
   const sum = (units: Record<string, number>) =>
     terms.reduce(
@@ -105,7 +114,7 @@ export function amountOf(cell: unknown): Amount | undefined {
       ['bytes', sum(SIZES)],
     ] as const
   )
-    .map(([unit, value]) => ({ unit, value }))
+    .map(([unit, value]) => ({ unit, value: cell.startsWith('-') ? -value : value }))
     .find(({ value }) => !Number.isNaN(value));
 }
 

@@ -12,11 +12,11 @@ const METRICS = [
 ];
 
 test.each([
-  [metric('jobs_total', 'counter'), 'sum by (zone) (rate(jobs_total[5m]))'],
-  [metric('jobs_count', ''), 'sum by (zone) (rate(jobs_count[5m]))'],
+  [metric('jobs_total', 'counter'), 'sum by (zone) (rate(jobs_total[5m + step()]))'],
+  [metric('jobs_count', ''), 'sum by (zone) (rate(jobs_count[5m + step()]))'],
   [metric('thread_count', 'gauge'), 'sum by (zone) (thread_count)'],
   [metric('disk_used_ratio', 'gauge'), 'avg by (zone) (disk_used_ratio)'],
-  [metric('gc', 'summary'), 'sum by (zone) (rate(gc_sum[5m])) / sum by (zone) (rate(gc_count[5m]))'],
+  [metric('gc', 'summary'), 'sum by (zone) (rate(gc_sum[5m + step()])) / sum by (zone) (rate(gc_count[5m + step()]))'],
 ])('the function suits the type of %o', (one, query) => {
   expect(written({ metric: one, filters: [], by: ['zone'], fn: defaultFunction(one, ['zone']) })).toBe(query);
 });
@@ -52,6 +52,6 @@ test('a split keeps a function that the user chose', () => {
 
 test('CPU time is split by mode, since all modes add up to the number of cores', () => {
   expect(usualQuery(metric('node_cpu_seconds_total', 'counter'))).toBe(
-    'sum by (mode) (rate(node_cpu_seconds_total[5m]))',
+    'sum by (mode) (rate(node_cpu_seconds_total[5m + step()]))',
   );
 });

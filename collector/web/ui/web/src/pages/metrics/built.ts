@@ -1,5 +1,6 @@
 // Writes the PromQL for a metric that is filtered and split by labels, and recognises such a query. The query is the builder's only state.
-// The defaults are those of `outrigger metrics --where --by`, except that a histogram opens as a heatmap.
+// The defaults are those of `outrigger metrics --where --by`, except that a histogram opens as a heatmap, and windows follow the step.
+import { followingStep } from '../../lib/histogram-queries';
 
 export interface Metric {
   name: string;
@@ -15,6 +16,8 @@ export interface Filter {
   value: string;
 }
 
+/** It covers the step and the interval before it, so that no increase falls between two points of a long range. */
+const WINDOW = '5m + step()';
 const PERCENTILES = { p50: 0.5, p90: 0.9, p95: 0.95, p99: 0.99 };
 const FUNCTIONS = {
   counter: ['rate', 'increase'],
@@ -60,7 +63,7 @@ export function written({ metric: { name, isNative }, filters, by, fn }: Built):
   const series = (suffix = '') => name + suffix + (matchers.length > 0 ? `{${matchers.join(', ')}}` : '');
   const grouped = (operator: string, inner: string, labels = by) =>
     `${operator}${labels.length > 0 ? ` by (${labels.join(', ')}) ` : ''}(${inner})`;
-  const rate = (suffix = '', labels = by) => grouped('sum', `rate(${series(suffix)}[5m])`, labels);
+  const rate = (suffix = '', labels = by) => grouped('sum', `rate(${series(suffix)}[${WINDOW}])`, labels);
   const [buckets, byBucket] = isNative ? ['', by] : ['_bucket', [...by, 'le']];
   switch (fn) {
     case 'each':
@@ -68,7 +71,7 @@ export function written({ metric: { name, isNative }, filters, by, fn }: Built):
     case 'rate':
       return rate();
     case 'increase':
-      return grouped('sum', `increase(${series()}[5m])`);
+      return grouped('sum', `increase(${series()}[step()] anchored)`);
     case 'count':
       return rate('_count');
     case 'mean':
@@ -97,9 +100,9 @@ const withoutSpaces = (query: string) => query.replace(new RegExp(`(${STRING})|\
 /** The name of the first series in a query, which tells what metric to look up. */
 export const seriesIn = (query: string) => FIRST_SERIES.exec(withoutSpaces(query))?.[1];
 
-/** Null unless the builder would write the same query, apart from spaces. */
+/** Null unless the builder would write the same query, apart from spaces and a window of 5 minutes that ignores the step. */
 export function recognised(query: string, metrics: Metric[]): Built | null {
-  const bare = withoutSpaces(query);
+  const bare = withoutSpaces(followingStep(query, Infinity));
   const [, , matchers = ''] = FIRST_SERIES.exec(bare) ?? [];
   let filters: Filter[];
   try {

@@ -79,13 +79,15 @@ export function Curves({ shown, second, traced, made, pastName }: Drawn) {
   }, [shown, second]);
   const { styled, figures, lines } = drawn;
   const hasPast = shown.past !== undefined;
-  const rows = () => [
-    ['time', ...styled.map(({ curve }) => curve.name)],
-    ...shown.times.map((time, index) => [
-      new Date(time * 1000).toISOString(),
-      ...styled.map(({ curve }) => curve.values[index]),
-    ]),
-  ];
+  const save = () =>
+    saveCsv(
+      'series.csv',
+      ['time', ...styled.map(({ curve }) => curve.name)],
+      shown.times.map((time, index) => [
+        new Date(time * 1000).toISOString(),
+        ...styled.map(({ curve }) => curve.values[index] ?? null),
+      ]),
+    );
   return (
     <>
       <Chart
@@ -138,7 +140,7 @@ export function Curves({ shown, second, traced, made, pastName }: Drawn) {
           {text().drawn(count(DRAWN))}
         </p>
       )}
-      <button type="button" class="act more-rows" onClick={() => saveCsv('series.csv', rows())}>
+      <button type="button" class="act more-rows" onClick={save}>
         {text().exports}
       </button>
     </>

@@ -9,13 +9,13 @@ import { change, href, hrefWith, param } from '../../frame/router';
 import { useTitle } from '../../frame/title';
 import { QueryBox } from '../../components/query-box';
 import { ChartActions } from '../../components/chart-actions';
-import { heatQueryOf, isPerStep } from '../../lib/histogram-queries';
+import { followingStep, heatQueryOf, isPerStep } from '../../lib/histogram-queries';
 import type { Example } from '../../lib/lines';
 import { DRAWN, split, withPast, type Shown } from '../../lib/metric-chart';
 import { findings, marks } from '../../lib/findings';
 import { marked } from '../../lib/marks';
 import { ErrorNotice } from '../../components/error-notice';
-import type { Mark } from '../../lib/scale';
+import { widthMs, type Mark } from '../../lib/scale';
 import { TimePicker } from '../../components/time-picker';
 import '../../components/bridges.css';
 import { Builder } from './builder';
@@ -171,6 +171,7 @@ function Result({ shown, second, traced, made, isLate, children }: ResultProps) 
       </>
     );
   }
+  const following = followingStep(query, widthMs(shown.step) / 1000);
   const hasHistograms = histograms.all.length > 0;
   const heat = hasHistograms || query.includes('histogram_') ? heatQueryOf(query) : null;
   return (
@@ -225,6 +226,14 @@ function Result({ shown, second, traced, made, isLate, children }: ResultProps) 
         />
       </div>
       {notes}
+      {following !== query && (
+        <p class="cut">
+          {text().skips}{' '}
+          <a class="act" href={hrefWith({ q: following })}>
+            {text().followStep}
+          </a>
+        </p>
+      )}
       {second?.lines.length === 0 && (
         <p class="remark">{second.histograms.all.length > 0 ? text().secondIsHistogram : text().secondEmpty}</p>
       )}

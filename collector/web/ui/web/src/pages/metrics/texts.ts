@@ -42,7 +42,7 @@ export const text = texts({
     fn: 'Function',
     functions: {
       rate: 'Rate per second',
-      increase: 'Increase in 5 minutes',
+      increase: 'Increase per step',
       each: 'Each series',
       sum: 'Sum',
       avg: 'Average',
@@ -71,6 +71,8 @@ export const text = texts({
     asHeatmap: 'Show as heatmap',
     asCurves: 'Show buckets as lines',
     perStep: 'Observations per step',
+    skips: 'A window of this query is shorter than the step, so the chart misses what happened between its points.',
+    followStep: 'Follow the step',
     histogram: 'histogram',
     count: 'Count',
     fullest: (count: string) =>
@@ -134,7 +136,7 @@ export const text = texts({
     fn: '함수',
     functions: {
       rate: '초당 증가율',
-      increase: '5분간 증가량',
+      increase: '간격별 증가량',
       each: '시계열별 값',
       sum: '합계',
       avg: '평균',
@@ -163,6 +165,8 @@ export const text = texts({
     asHeatmap: '히트맵으로 보기',
     asCurves: '버킷을 선으로 보기',
     perStep: '간격별 관측 수',
+    skips: '쿼리의 윈도가 간격보다 짧아 점과 점 사이의 변화가 차트에서 빠집니다.',
+    followStep: '간격에 맞추기',
     histogram: '히스토그램',
     count: '개수',
     fullest: (count: string) => `개수가 많은 시계열 ${count}개만 표시합니다. 히트맵에는 모두 포함됩니다.`,
