@@ -70,6 +70,10 @@ struct ExportParams {
     /// break, or start with `=`, `+`, `-` or `@` and are not numbers.
     #[schemars(with = "Option<bool>")]
     raw: Option<String>,
+    /// For CSV: begins with a byte order mark, which Excel needs for UTF-8, and writes times in the zone `tz` without an
+    /// offset, and durations in seconds. Overrides `raw`.
+    #[schemars(with = "Option<bool>")]
+    spreadsheet: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -140,10 +144,10 @@ async fn by_get(
 ) -> Result<Response, ApiError> {
     access.require(Scope::Query)?;
     let params = given(params)?;
-    let is_raw = flag("raw", params.raw.as_deref())?;
+    let form = csv_form(&state, &params)?;
     let format = match params.format.as_deref() {
         None | Some("ndjson") => Format::Ndjson,
-        Some("csv") => Format::Csv(if is_raw { Csv::Raw } else { Csv::ForSpreadsheets }),
+        Some("csv") => Format::Csv(form),
         Some(_) => return Err(ApiError::parameter("format", "allowed formats: ndjson, csv")),
     };
     let slot = admit(&state, access.tenant())?;
@@ -182,6 +186,14 @@ async fn by_get(
     };
     let body = ExportBody { ready: VecDeque::new(), step: Some(Box::pin(export.step())), has_failed: false };
     Ok((headers, Body::new(body)).into_response())
+}
+
+fn csv_form(state: &QueryState, params: &ExportParams) -> Result<Csv, ApiError> {
+    let is_raw = flag("raw", params.raw.as_deref())?;
+    if flag("spreadsheet", params.spreadsheet.as_deref())? {
+        return Ok(Csv::Spreadsheet(state.present(params.time.tz.as_deref())?.zone));
+    }
+    Ok(if is_raw { Csv::Raw } else { Csv::Escaped })
 }
 
 fn request_from_params(

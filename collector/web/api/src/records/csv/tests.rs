@@ -1,12 +1,11 @@
 use super::*;
-use basics::Timestamp;
 
 fn text(text: &str) -> Cell {
     Cell::Value(Value::Str(text.into()))
 }
 
 fn split_cells(of: &[Cell]) -> String {
-    cells(of, Csv::ForSpreadsheets)
+    cells(of, Csv::Escaped)
 }
 
 #[test]
@@ -42,6 +41,16 @@ fn no_record_looks_like_the_line_that_says_what_is_missing() {
 #[test]
 fn columns_have_the_names_of_the_fields() {
     let columns = [Field::Time, Field::Attribute("my \"key\"".into()), Field::Level];
-    assert_eq!(header(model::Signal::Logs, Some(&columns), Csv::ForSpreadsheets), "time,\"my \"\"key\"\"\",level\r\n");
-    assert!(header(model::Signal::Logs, None, Csv::ForSpreadsheets).starts_with("time,sequence,level,service,body,"));
+    assert_eq!(header(model::Signal::Logs, Some(&columns), Csv::Escaped), "time,\"my \"\"key\"\"\",level\r\n");
+    assert!(header(model::Signal::Logs, None, Csv::Escaped).starts_with("time,sequence,level,service,body,"));
+}
+
+#[test]
+fn a_spreadsheet_gets_a_byte_order_mark_wall_times_and_seconds() {
+    let form = Csv::Spreadsheet(Zone::parse("Asia/Seoul").unwrap());
+    assert_eq!(header(Signal::Spans, Some(&[Field::Time, Field::Level]), form), "\u{feff}time,level\r\n");
+    let time = Cell::Time(Timestamp::parse_rfc3339("2027-01-04T15:00:00Z").unwrap());
+    let row = [time, Cell::Duration(60_000_000_000), Cell::Duration(75_000_000), text("=1")];
+    assert_eq!(cells(&row, form), "2027-01-05 00:00:00,60,0.075,'=1\r\n");
+    assert_eq!(cells(&[Cell::Value(Value::Int(1_234_567_890_123_456_789))], form), "'1234567890123456789\r\n");
 }

@@ -15,6 +15,7 @@ function addressOf(q: string, columns: string[], format: 'ndjson' | 'csv'): stri
     ...rangeParams(range()),
     tz: zone(),
     format,
+    spreadsheet: format === 'csv' ? true : undefined,
     columns: listed,
   });
 }
