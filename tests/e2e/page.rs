@@ -56,8 +56,26 @@ fn check(file: &str) {
     stopped_cleanly(process);
 }
 
+/// Runs the tests of the live tail. They restart their server, so they start one of their own.
+#[track_caller]
+pub(crate) fn check_live_tail(clickhouse_url: Option<&str>) {
+    let dir = tempfile::tempdir().unwrap();
+    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
+    let binary = binary_path();
+    let variables =
+        [("OUTRIGGER_BIN", binary.to_str().unwrap()), ("OUTRIGGER_CLICKHOUSE", clickhouse_url.unwrap_or(""))];
+    run_browser(&process, "tests/tail", &variables);
+    stopped_cleanly(process);
+}
+
 mod suite_browser {
     use super::*;
+
+    #[test]
+    #[ignore = "suite browser"]
+    fn the_live_tail_shows_every_line_once() {
+        check_live_tail(None);
+    }
 
     #[test]
     #[ignore = "suite browser"]

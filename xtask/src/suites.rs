@@ -253,6 +253,8 @@ pub(crate) const SUITES: &[Suite] = &[
             Need::Node,
             PYTHON,
             NGINX,
+            CHROMIUM,
+            WEB_PACKAGES,
             CLICKHOUSE,
             Need::Data(PROMQL_SCRIPTS),
             Need::Data(LABELLED_INCIDENTS),

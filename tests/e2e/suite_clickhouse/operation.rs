@@ -288,3 +288,10 @@ fn a_restart_with_a_smaller_memory_budget_stores_every_acknowledged_sample() {
         count.map_err(|error| error.to_string()).and_then(|count| if count == "60000" { Ok(()) } else { Err(count) })
     });
 }
+
+#[test]
+#[ignore = "suite clickhouse"]
+fn the_live_tail_of_the_web_ui_shows_every_line_once() {
+    let fleet = Fleet::for_one_server();
+    crate::page::check_live_tail(Some(&fleet.clickhouse.nodes[0].url()));
+}

@@ -36,6 +36,9 @@ pub struct SearchSummary {
     /// Records that were examined.
     pub scanned: u64,
     pub took_ms: f64,
+    /// With `count`: all matches in the range. Absent if the count was cut short.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub total: Option<u64>,
 }
 
 /// A table or records, depending on the pipes.

@@ -22,8 +22,9 @@ use api_types::search::{SearchResponse, SearchSummary};
 use axum::extract::{Request, State};
 use axum::http::{HeaderMap, header};
 use basics::ErrorClass;
-use executor::{ArrivalCursor, CutShort, QueryError, SearchRequest};
-use model::Signal;
+use executor::{ArrivalCursor, CutShort, HistogramRequest, QueryError, QueryGuard, SearchRequest};
+use model::{Signal, TimeStep};
+use record_store::Snapshot;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use service::ApiError;
@@ -49,6 +50,11 @@ pub(crate) struct SearchParams {
     #[serde(default, deserialize_with = "text_or_number")]
     #[schemars(with = "Option<TextOrNumber>")]
     pub(crate) after: Option<String>,
+    /// Adds `total`: all matches in the range as of `newest_sequence`, whatever `limit`, `cursor` and `after` are. Pipes
+    /// ignore it.
+    #[serde(default, deserialize_with = "text_or_flag")]
+    #[schemars(with = "Option<bool>")]
+    pub(crate) count: Option<String>,
     /// Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most.
     #[serde(default, deserialize_with = "text_or_flag")]
     #[schemars(with = "Option<bool>")]
@@ -154,6 +160,7 @@ pub(crate) fn search(ctx: &QueryContext<'_>, input: SearchInput) -> Result<Buffe
         after_sequence: params.after.as_deref().map(|text| arrivals.read("after", text)).transpose()?,
     };
     let wants_reason = flag("why", params.why.as_deref())?;
+    let wants_total = flag("count", params.count.as_deref())?;
     let snapshot = ctx.snapshot();
     let mut result = executor::search(&snapshot, &request, guard)?;
     // The next row group does not fit the memory of queries. A client that follows `next` would ask for it for ever.
@@ -174,11 +181,13 @@ pub(crate) fn search(ctx: &QueryContext<'_>, input: SearchInput) -> Result<Buffe
     } else {
         None
     };
+    let total = if wants_total { count_matches(&snapshot, &request, guard)? } else { None };
     drop(snapshot);
     let sampled = ctx.is_sampled(&request.filter, range);
     let output = SearchOutput {
         result,
         newest_sequence,
+        total,
         is_explained,
         fetches: guard.fetches(),
         nothing,
@@ -186,6 +195,15 @@ pub(crate) fn search(ctx: &QueryContext<'_>, input: SearchInput) -> Result<Buffe
         sampled,
     };
     render_result(output, as_ndjson, ctx.text(), || ctx.took())
+}
+
+/// Counts the matches in the range of a search; `None` if not all could be counted.
+fn count_matches(snapshot: &Snapshot, request: &SearchRequest, guard: &QueryGuard) -> Result<Option<u64>, QueryError> {
+    // A histogram reads precomputed counts where it can. Even an open range has only a few hundred years.
+    let bucket = TimeStep::utc(Duration::from_hours(365 * 24));
+    let request = HistogramRequest { filter: request.filter.clone(), range: request.range, bucket };
+    let counts = executor::histogram(snapshot, &request, guard)?;
+    Ok(counts.cut_short.is_none().then_some(counts.matched))
 }
 
 pub(crate) fn wants_ndjson(format: Option<&str>, accepts_ndjson: bool) -> Result<bool, ApiError> {
@@ -206,6 +224,7 @@ pub(crate) fn accepts_ndjson(headers: &HeaderMap) -> bool {
 struct SearchOutput {
     result: executor::SearchResult,
     newest_sequence: Option<String>,
+    total: Option<u64>,
     lacks: DataGaps,
     sampled: bool,
     is_explained: bool,
@@ -216,7 +235,7 @@ struct SearchOutput {
 
 /// Consumes the records too, so they are freed before their text waits for its reader.
 fn summary(output: SearchOutput, took: Duration) -> SearchSummary {
-    let SearchOutput { result, newest_sequence, is_explained, fetches, nothing, lacks, sampled } = output;
+    let SearchOutput { result, newest_sequence, total, is_explained, fetches, nothing, lacks, sampled } = output;
     SearchSummary {
         cut_short: Completeness { sampled, ..lacks.with(result.cut_short) },
         explain: is_explained.then(|| build_explanation(&result.work, fetches)),
@@ -226,6 +245,7 @@ fn summary(output: SearchOutput, took: Duration) -> SearchSummary {
         nothing,
         scanned: result.scanned,
         took_ms: json::milliseconds(took),
+        total,
     }
 }
 

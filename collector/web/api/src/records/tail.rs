@@ -39,6 +39,8 @@ struct TailParams {
     q: String,
     /// Starts after this `id`, or `newest_sequence` of a search, instead of now; `start` starts at the first stored record.
     after: Option<String>,
+    /// The time zone for dates and times in the query that have no offset, such as `Asia/Seoul`. Defaults to UTC.
+    tz: Option<String>,
 }
 
 /// The data of the events that are not records.
@@ -99,7 +101,7 @@ async fn by_get(
     };
     let slot = tail::admit(&state, access.tenant())?;
     let text = params.q;
-    let present = state.present(None)?;
+    let present = state.present(params.tz.as_deref())?;
     let (filter, regex_bytes) = state
         .pool
         .run(state.pool.job_spec(access.tenant()), move |guard: &QueryGuard| {
@@ -134,7 +136,8 @@ impl TailProtocol for EventStream {
         let filter = self.filter.clone();
         let after = after.clone();
         let request = TailRequest { filter, after, records_max: TAIL_RECORDS, backlog_max: TAIL_BACKLOG_RECORDS };
-        Ok(arrived(executor::tail(snapshot, &request, ctx.guard)?, ctx.arrivals, ctx.memory.clone()))
+        let response = executor::tail(snapshot, &request, ctx.guard)?;
+        Ok(arrived(request.after, response, ctx.arrivals, ctx.memory.clone()))
     }
 
     fn missing(&self, lacks: &DataGaps) -> Option<String> {
@@ -182,24 +185,16 @@ fn begun(snapshot: &Snapshot, start: Start, arrivals: CursorCodec) -> TailPoll {
     TailPoll::Begun { after, text: Some(event(id.clone(), &Event::Begin(TailBegin { after: id })).into()) }
 }
 
-/// Writes what arrived as events, as much as one chunk takes.
-fn arrived(response: TailResult, arrivals: CursorCodec, memory: MemoryBudget) -> TailPoll {
+/// Writes what arrived after a cursor as events, as much as one chunk takes.
+fn arrived(after: ArrivalCursor, response: TailResult, arrivals: CursorCodec, memory: MemoryBudget) -> TailPoll {
     let mut text = Text { bytes: Vec::new(), memory: memory.try_reserve(0) };
-    if let Some(reason) = response.cut_short {
-        text.put(&event(
-            arrivals.write(&response.next),
-            &Event::Missed(TailMissed { reason: reason.name().to_owned(), records: None }),
-        ));
+    let gaps = gap_events(&response, arrivals);
+    if !gaps.is_empty() && !text.put(&gaps) {
+        // The stream passes a gap only once its reader is told.
+        return TailPoll::Arrived { text: None, next: after, has_more: false };
+    }
+    if response.cut_short.is_some() {
         return TailPoll::Arrived { text: text.into_bytes(), next: response.next, has_more: response.has_more };
-    }
-    if let Some(flaw) = response.flaw {
-        text.put(&event(None, &Event::Missed(TailMissed { reason: flaw.name().to_owned(), records: None })));
-    }
-    if response.missed > 0 {
-        text.put(&event(
-            None,
-            &Event::Missed(TailMissed { reason: "too_slow".to_owned(), records: Some(response.missed) }),
-        ));
     }
     let mut next = response.start;
     let last = response.records.len().saturating_sub(1);
@@ -216,6 +211,26 @@ fn arrived(response: TailResult, arrivals: CursorCodec, memory: MemoryBudget) ->
         }
     }
     TailPoll::Arrived { text: text.into_bytes(), next: response.next, has_more: response.has_more }
+}
+
+/// Writes the events for the records that are left out. Their ids keep a reader that reconnects from counting a gap twice.
+fn gap_events(response: &TailResult, arrivals: CursorCodec) -> String {
+    if let Some(reason) = response.cut_short {
+        let missed = TailMissed { reason: reason.name().to_owned(), records: None };
+        return event(arrivals.write(&response.next), &Event::Missed(missed));
+    }
+    let mut text = String::new();
+    if let Some(flaw) = response.flaw {
+        let missed = TailMissed { reason: flaw.name().to_owned(), records: None };
+        text.push_str(&event(None, &Event::Missed(missed)));
+    }
+    if response.missed > 0 {
+        let missed = TailMissed { reason: "too_slow".to_owned(), records: Some(response.missed) };
+        // Without records, the gap includes one that did not fit into memory, which `start` precedes.
+        let end = if response.records.is_empty() { &response.next } else { &response.start };
+        text.push_str(&event(arrivals.write(end), &Event::Missed(missed)));
+    }
+    text
 }
 
 /// Formats an event; `id` is the place up to which its reader is then complete.

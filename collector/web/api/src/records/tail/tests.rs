@@ -31,7 +31,7 @@ fn result_from_records(records: Vec<Record>) -> TailResult {
 }
 
 fn render_poll(response: TailResult, memory_bytes: u64) -> (String, Option<u64>, bool) {
-    match arrived(response, CursorCodec::new(model::CollectorId(0), None), MemoryBudget::new(memory_bytes)) {
+    match arrived(after(1), response, CursorCodec::new(model::CollectorId(0), None), MemoryBudget::new(memory_bytes)) {
         TailPoll::Arrived { text, next, has_more } => {
             (String::from_utf8(text.unwrap_or_default().to_vec()).unwrap(), next.after.into_values().next(), has_more)
         }
@@ -50,13 +50,22 @@ fn a_record_is_an_event_of_one_line_with_its_sequence() {
 #[test]
 fn what_was_missed_stands_before_what_came() {
     let (text, ..) = render_poll(TailResult { missed: 5, ..result_from_records(vec![record(7, "x")]) }, 1 << 20);
-    assert!(text.starts_with("event: missed\ndata: {\"reason\":\"too_slow\",\"records\":5}\n\nid: 7\n"), "{text}");
+    assert!(
+        text.starts_with("event: missed\nid: 6\ndata: {\"reason\":\"too_slow\",\"records\":5}\n\nid: 7\n"),
+        "{text}"
+    );
     let cut = TailResult { cut_short: Some(executor::CutShort::Deadline), next: after(9), ..TailResult::default() };
     let (text, next, _) = render_poll(cut, 1 << 20);
     assert_eq!(
         (text.as_str(), next),
         ("event: missed\nid: 9\ndata: {\"reason\":\"deadline\",\"records\":null}\n\n", Some(9))
     );
+}
+
+#[test]
+fn a_gap_that_there_is_no_memory_to_report_is_not_passed() {
+    let (text, next, _) = render_poll(TailResult { missed: 5, ..result_from_records(vec![record(7, "x")]) }, 10);
+    assert_eq!((text.as_str(), next), ("", Some(1)));
 }
 
 #[test]

@@ -6489,6 +6489,11 @@ export interface components {
             scanned: number;
             /** Format: double */
             took_ms: number;
+            /**
+             * Format: uint64
+             * @description With `count`: all matches in the range. Absent if the count was cut short.
+             */
+            total?: number;
         };
         SearchCurve: {
             labels: {
@@ -10806,6 +10811,11 @@ export interface operations {
                  *     the last hour.
                  */
                 since?: string;
+                /**
+                 * @description For CSV: begins with a byte order mark, which Excel needs for UTF-8, and writes times in the zone `tz` without an
+                 *     offset, and durations in seconds. Overrides `raw`.
+                 */
+                spreadsheet?: boolean;
                 /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                 start?: string;
                 /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
@@ -11026,6 +11036,11 @@ export interface operations {
                  *     of a record of this collector. Not supported with pipes.
                  */
                 after?: string | number;
+                /**
+                 * @description Adds `total`: all matches in the range as of `newest_sequence`, whatever `limit`, `cursor` and `after` are. Pipes
+                 *     ignore it.
+                 */
+                count?: boolean;
                 /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
                 cursor?: string;
                 /** @description The end of the range, exclusive; open by default. */
@@ -11092,6 +11107,12 @@ export interface operations {
                      * @default null
                      */
                     after?: (string | number) | null;
+                    /**
+                     * @description Adds `total`: all matches in the range as of `newest_sequence`, whatever `limit`, `cursor` and `after` are. Pipes
+                     *     ignore it.
+                     * @default null
+                     */
+                    count?: boolean | null;
                     /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
                     cursor?: string | null;
                     /**
@@ -11167,6 +11188,11 @@ export interface operations {
                  *     of a record of this collector. Not supported with pipes.
                  */
                 after?: string | number;
+                /**
+                 * @description Adds `total`: all matches in the range as of `newest_sequence`, whatever `limit`, `cursor` and `after` are. Pipes
+                 *     ignore it.
+                 */
+                count?: boolean;
                 /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
                 cursor?: string;
                 /** @description The end of the range, exclusive; open by default. */
@@ -11233,6 +11259,12 @@ export interface operations {
                      * @default null
                      */
                     after?: (string | number) | null;
+                    /**
+                     * @description Adds `total`: all matches in the range as of `newest_sequence`, whatever `limit`, `cursor` and `after` are. Pipes
+                     *     ignore it.
+                     * @default null
+                     */
+                    count?: boolean | null;
                     /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
                     cursor?: string | null;
                     /**
@@ -11307,6 +11339,8 @@ export interface operations {
                 after?: string;
                 /** @description The query, in the search language. Empty matches every record. */
                 q?: string;
+                /** @description The time zone for dates and times in the query that have no offset, such as `Asia/Seoul`. Defaults to UTC. */
+                tz?: string;
             };
             header?: {
                 /** @description The `id` of the last event received; overrides `after`. */
@@ -13622,6 +13656,11 @@ export interface operations {
                  *     the last hour.
                  */
                 since?: string;
+                /**
+                 * @description For CSV: begins with a byte order mark, which Excel needs for UTF-8, and writes times in the zone `tz` without an
+                 *     offset, and durations in seconds. Overrides `raw`.
+                 */
+                spreadsheet?: boolean;
                 /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
                 start?: string;
                 /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
@@ -13842,6 +13881,11 @@ export interface operations {
                  *     of a record of this collector. Not supported with pipes.
                  */
                 after?: string | number;
+                /**
+                 * @description Adds `total`: all matches in the range as of `newest_sequence`, whatever `limit`, `cursor` and `after` are. Pipes
+                 *     ignore it.
+                 */
+                count?: boolean;
                 /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
                 cursor?: string;
                 /** @description The end of the range, exclusive; open by default. */
@@ -13908,6 +13952,12 @@ export interface operations {
                      * @default null
                      */
                     after?: (string | number) | null;
+                    /**
+                     * @description Adds `total`: all matches in the range as of `newest_sequence`, whatever `limit`, `cursor` and `after` are. Pipes
+                     *     ignore it.
+                     * @default null
+                     */
+                    count?: boolean | null;
                     /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
                     cursor?: string | null;
                     /**
@@ -13983,6 +14033,11 @@ export interface operations {
                  *     of a record of this collector. Not supported with pipes.
                  */
                 after?: string | number;
+                /**
+                 * @description Adds `total`: all matches in the range as of `newest_sequence`, whatever `limit`, `cursor` and `after` are. Pipes
+                 *     ignore it.
+                 */
+                count?: boolean;
                 /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
                 cursor?: string;
                 /** @description The end of the range, exclusive; open by default. */
@@ -14049,6 +14104,12 @@ export interface operations {
                      * @default null
                      */
                     after?: (string | number) | null;
+                    /**
+                     * @description Adds `total`: all matches in the range as of `newest_sequence`, whatever `limit`, `cursor` and `after` are. Pipes
+                     *     ignore it.
+                     * @default null
+                     */
+                    count?: boolean | null;
                     /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
                     cursor?: string | null;
                     /**
@@ -14123,6 +14184,8 @@ export interface operations {
                 after?: string;
                 /** @description The query, in the search language. Empty matches every record. */
                 q?: string;
+                /** @description The time zone for dates and times in the query that have no offset, such as `Asia/Seoul`. Defaults to UTC. */
+                tz?: string;
             };
             header?: {
                 /** @description The `id` of the last event received; overrides `after`. */

@@ -1,10 +1,11 @@
-// What arrived while following, newest first. New records are shown at once only while the reader looks at the top and holds
+// What arrived after a search, newest first: each record once, or a gap with its size. New records are shown at once only while the reader looks at the top and holds
 // nothing; else they wait, so that the list never moves under the reader.
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Record_ } from '../../api/client';
+import type { Found, Record_ } from '../../api/client';
+import { zone } from '../../frame/time';
 import { tail, type TailEvent } from './tail';
 
-/** What the page holds while following; older records are read from the store again. */
+/** The most lines that the page shows while following, and the most that wait. Older ones become a gap. */
 const HELD_MAX = 20_000;
 
 /** Records, and places where some are left out. */
@@ -22,11 +23,9 @@ export interface Following {
 }
 
 export interface WantedFollowing {
-  /** Null follows nothing. */
-  q: string | null;
-  after: string | null;
-  /** The key of the response that it continues. */
-  of: string | undefined;
+  q: string;
+  /** The search that the tail continues; undefined follows nothing. */
+  searched: Found | undefined;
   /** Whether the list may move now. */
   isFree: () => boolean;
 }
@@ -45,8 +44,34 @@ export function newestFirst(lines: Line[]): Line[] {
   ];
 }
 
-export function useFollowing({ q, after, of, isFree }: WantedFollowing): Following {
-  const [shown, setShown] = useState<{ lines: Line[]; of?: string | undefined }>({ lines: NONE });
+/** The number of records that lines stand for, including those of counted gaps. */
+export function recordsIn(lines: Line[]): number {
+  return lines.reduce((sum, line) => sum + ('record' in line ? 1 : (line.missed ?? 0)), 0);
+}
+
+export function hasUncountedGap(lines: Line[]): boolean {
+  return lines.some((line) => 'missed' in line && line.missed === null);
+}
+
+/** Keeps the first lines, and puts a gap in the place of the others. */
+export function limited(lines: Line[], most: number): Line[] {
+  if (lines.length <= most) return lines;
+  const kept = lines.slice(0, most);
+  const dropped = lines.slice(most);
+  const missed = recordsIn(dropped);
+  if (missed > 0) kept.push({ missed });
+  if (hasUncountedGap(dropped)) kept.push({ missed: null });
+  return kept;
+}
+
+/** The followed lines above the records of the search. An older page of the search also has the records that came late. */
+export function above(followed: Line[], searched: Record_[]): Line[] {
+  const ids = new Set(followed.flatMap((line) => ('record' in line ? [line.record.id] : [])));
+  return [...followed, ...searched.filter(({ id }) => !ids.has(id)).map((record) => ({ record }))];
+}
+
+export function useFollowing({ q, searched, isFree }: WantedFollowing): Following {
+  const [shown, setShown] = useState<{ lines: Line[]; of?: Found | undefined }>({ lines: NONE });
   const [waiting, setWaiting] = useState(0);
   const [state, setState] = useState<'following' | 'reconnecting' | 'ended'>('following');
   const [isLacking, setLacking] = useState(false);
@@ -62,7 +87,7 @@ export function useFollowing({ q, after, of, isFree }: WantedFollowing): Followi
     held.current = [];
     setWaiting(0);
     if (arrived.length)
-      setShown((before) => ({ of, lines: newestFirst([...arrived, ...before.lines]).slice(0, HELD_MAX) }));
+      setShown((before) => ({ of: searched, lines: limited(newestFirst([...arrived, ...before.lines]), HELD_MAX) }));
   };
 
   useEffect(() => {
@@ -71,13 +96,13 @@ export function useFollowing({ q, after, of, isFree }: WantedFollowing): Followi
     setWaiting(0);
     setPaused(false);
     setLacking(false);
-    if (q === null) return undefined;
+    if (!searched) return undefined;
     const stop = new AbortController();
     let drawn: ReturnType<typeof setTimeout> | undefined;
     const draw = () => {
       drawn = undefined;
       if (!paused.current && free.current()) show();
-      else setWaiting(held.current.length);
+      else setWaiting(recordsIn(held.current));
     };
     const emit = (events: TailEvent[]) => {
       const arrived: Line[] = [];
@@ -87,21 +112,21 @@ export function useFollowing({ q, after, of, isFree }: WantedFollowing): Followi
         else arrived.push(event.kind === 'record' ? { record: event.record } : { missed: event.records });
       }
       if (arrived.length === 0) return;
-      held.current = [...arrived.reverse(), ...held.current].slice(0, HELD_MAX);
+      held.current = limited([...arrived.reverse(), ...held.current], HELD_MAX);
       // Some times a second, however fast records come.
       drawn ??= setTimeout(draw, 120);
     };
-    void tail(q, after, emit, stop.signal);
+    // A store without records has no sequence yet, and all that it gets is new.
+    void tail({ q, tz: zone(), after: searched.newest_sequence ?? 'start' }, emit, stop.signal);
     return () => {
       clearTimeout(drawn);
       stop.abort();
     };
-    // `after` is where it began; what comes later moves nothing.
-  }, [q, of]);
+  }, [searched]);
 
   return {
     // A new response has these records itself.
-    lines: shown.of === of ? shown.lines : NONE,
+    lines: shown.of === searched ? shown.lines : NONE,
     waiting,
     isLacking,
     state: isPaused ? 'paused' : state,

@@ -4,7 +4,7 @@ import type { Record_ } from '../../api/client';
 import { count, duration } from '../../frame/figures';
 import { useKeys } from '../../frame/keys';
 import { useLoad } from '../../frame/load';
-import { now, range, refresh, since, toMoments, type Range } from '../../frame/range';
+import { now, range, refresh, since, toMoments, toSince, type Range } from '../../frame/range';
 import { change, hrefWith, param } from '../../frame/router';
 import { useTitle } from '../../frame/title';
 import { zone } from '../../frame/time';
@@ -36,7 +36,7 @@ import { ChartActions } from '../../components/chart-actions';
 import { TimePicker } from '../../components/time-picker';
 import { Around } from './around';
 import { Exports } from './exports';
-import { useFollowing, type Line } from './follow';
+import { above, hasUncountedGap, recordsIn, useFollowing } from './follow';
 import { List } from './list';
 import { firstOf } from '../../lib/newness';
 import { Notes } from './notes';
@@ -49,6 +49,9 @@ const complete = completion('logs');
 /** While following, the range, the chart and the notes move on this often. */
 const ADVANCE_MS = 30_000;
 
+/** A range that has ended gets no new records. */
+const isFollowing = () => param('follow') === '1' && param('end') === '';
+
 export default function Logs() {
   const q = param('q');
   const query: Query = { q, range: range() };
@@ -56,7 +59,10 @@ export default function Logs() {
   const of = JSON.stringify([query, now.value, zone()]);
   const hasPipes = pipes(q).pipes !== '';
   const around = param('around');
-  const records = useRecords(query, hasPipes || around ? null : of);
+  const isLive = isFollowing();
+  // A live list is searched once, and then only continued: a new search would lack the records that came late.
+  const listedOf = isLive ? JSON.stringify(['live', q, since(), param('start'), zone()]) : of;
+  const records = useRecords({ ...query, isLive }, hasPipes || around ? null : listedOf);
   // Records load first. Aggregates follow, and are never requested for an invalid query.
   const loaded = useRef('');
   if (hasPipes || (records.response && !records.isLoading && !records.error)) loaded.current = of;
@@ -195,30 +201,38 @@ interface Shown {
 }
 
 function Result({ query, records, matched, hasSelection }: Shown) {
-  const follows = param('follow') === '1';
+  const follows = isFollowing();
   const columns = named(param('columns'));
   const [choosesColumns, setChoosesColumns] = useState(false);
   const response = records.response;
   const isFree = () => scrollY < 400 && param('open') === '' && (getSelection()?.isCollapsed ?? true);
+  // The tail stays until the next search replaces the list.
+  const isContinued = records.searched?.isLive && response?.cut_short !== 'replaying';
   const following = useFollowing({
-    q: follows && response ? query.q : null,
-    after: response?.newest_sequence ?? null,
-    of: records.of,
+    q: records.searched?.q ?? '',
+    searched: isContinued ? response : undefined,
     isFree,
   });
-  const advances = follows && following.state !== 'paused' && since() !== null;
+  const advances = follows && following.state !== 'paused';
   useEffect(() => {
     if (!advances) return undefined;
     const timer = setInterval(() => isFree() && !document.hidden && refresh(), ADVANCE_MS);
     return () => clearInterval(timer);
   }, [advances]);
-  const follow = () => change({ follow: follows ? null : '1', open: null }, 'replace');
+  const follow = () => {
+    // A range in the past moves to the present, and "back" returns to it.
+    const isPast = param('end') !== '';
+    refresh();
+    change({ follow: follows ? null : '1', open: null, ...(isPast && toSince('15m')) }, isPast ? 'push' : 'replace');
+  };
   useKeys({ f: follow });
-  const lines: Line[] = [...following.lines, ...records.records.map((record) => ({ record }))];
+  const lines = above(following.lines, records.records);
   const isInvalid = records.error?.details.parameter === 'q';
-  const isOpenEnded = matched === undefined && (records.hasMore || records.cutShort !== null);
-  const total = count((matched ?? records.records.length) + following.lines.length) + (isOpenEnded ? '+' : '');
-  const state = follows ? following.state : null;
+  const found = response?.total ?? matched;
+  const isOpenEnded =
+    hasUncountedGap(following.lines) || (found === undefined && (records.hasMore || records.cutShort !== null));
+  const total = count(found === undefined ? recordsIn(lines) : found + recordsIn(following.lines)) + (isOpenEnded ? '+' : '');
+  const state = follows && isContinued ? following.state : null;
   return (
     <section>
       <div class="bar">
@@ -245,7 +259,7 @@ function Result({ query, records, matched, hasSelection }: Shown) {
               : { selected: query.q, of: 'matches' })}
           />
         )}
-        {follows && (
+        {state && (
           <button type="button" onClick={following.pause}>
             {state === 'paused' ? text().resume : text().pause}
           </button>

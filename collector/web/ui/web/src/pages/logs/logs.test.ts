@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { Record_ } from '../../api/client';
 import { placeOfByte } from '../../api/client';
 import { entriesOf } from './detail';
-import { newestFirst } from './follow';
+import { above, limited, newestFirst } from './follow';
 import { newSince } from '../../lib/newness';
 import { valueOf } from '../../components/record-value';
 import { repeated } from './record';
@@ -68,4 +68,16 @@ test('followed records are ordered by their time, and none crosses a gap', () =>
   expect(newestFirst(['98', '100', '99', 'gap', '97', '101'].map(line))).toEqual(
     ['100', '99', '98', 'gap', '97', '101'].map(line),
   );
+});
+
+test('followed lines beyond the limit become one gap with their size', () => {
+  const one = { record };
+  expect(limited([one, one], 2)).toEqual([one, one]);
+  expect(limited([one, one, one, { missed: 40 }, one], 2)).toEqual([one, one, { missed: 42 }]);
+  expect(limited([one, { missed: null }, one], 1)).toEqual([one, { missed: 1 }, { missed: null }]);
+});
+
+test('a late record that an older page of the search also has is listed once', () => {
+  const [late, old] = ['late', 'old'].map((id) => ({ ...record, id })) as [Record_, Record_];
+  expect(above([{ record: late }], [old, late])).toEqual([{ record: late }, { record: old }]);
 });

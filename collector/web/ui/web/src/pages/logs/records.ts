@@ -1,12 +1,14 @@
-// The records on screen: the newest page of a search, older ones as the reader comes to them, and what arrives while following.
+// The records of a search: its newest page, and older ones as the reader comes to them.
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { ApiError, type Found, type Record_ } from '../../api/client';
-import { useLoad } from '../../frame/load';
-import { search, type Query } from './calls';
+import { RETRY_MS, useLoad } from '../../frame/load';
+import { search, type Search } from './calls';
 
 export interface Records {
   records: Record_[];
   response: Found | undefined;
+  /** The search that `response` belongs to. */
+  searched: Search | undefined;
   /** The key that it was loaded for. */
   of: string | undefined;
   /** Why the response ends where it does, when it is not whole. */
@@ -26,8 +28,8 @@ interface Older {
   cutShort: string | null;
 }
 
-export function useRecords(query: Query, key: string | null): Records {
-  const first = useLoad(key, (signal) => search(query, signal));
+export function useRecords(query: Search, key: string | null): Records {
+  const first = useLoad(key, async (signal) => ({ query, response: await search(query, signal) }));
   const [older, setOlder] = useState<Older | null>(null);
   const [error, setError] = useState<ApiError>();
   const running = useRef<AbortController | null>(null);
@@ -39,14 +41,21 @@ export function useRecords(query: Query, key: string | null): Records {
       running.current = null;
     };
   }, [first.value]);
-  const response = first.value;
+  const response = first.value?.response;
+  const searched = first.value?.query;
+  // A live tail cannot continue a search that lacks records from before a restart.
+  useEffect(() => {
+    if (!searched?.isLive || response?.cut_short !== 'replaying') return undefined;
+    const retry = setTimeout(first.again, RETRY_MS);
+    return () => clearTimeout(retry);
+  }, [first.value]);
   const next = older ? older.next : (response?.next ?? null);
   const more = () => {
-    if (!next || running.current) return;
+    if (!next || !searched || running.current) return;
     const stop = new AbortController();
     running.current = stop;
     setError(undefined);
-    search(query, stop.signal, next).then(
+    search(searched, stop.signal, next).then(
       (found) => {
         running.current = null;
         setOlder((before) => ({
@@ -65,6 +74,7 @@ export function useRecords(query: Query, key: string | null): Records {
   return {
     records: response ? (older ? [...response.records, ...older.records] : response.records) : [],
     response,
+    searched,
     of: first.of,
     cutShort: older ? older.cutShort : (response?.cut_short ?? null),
     hasMore: next !== null,

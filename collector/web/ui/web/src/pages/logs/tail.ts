@@ -40,19 +40,30 @@ export function events(text: string): { events: Event_[]; rest: string } {
 
 const WAIT_MS = [500, 1000, 2000, 5000];
 
+/** The server sends something every ten seconds, so a connection that is silent for longer is dead, even if nothing says so. */
+const SILENCE_MAX_MS = 25_000;
+
+/** What a stream follows, and from where: `after` is `newest_sequence` of a search, or `start`. */
+export interface Followed {
+  q: string;
+  tz: string;
+  after: string;
+}
+
 /** Follows until `signal` ends it. */
 export async function tail(
-  q: string,
-  after: string | null,
+  { q, tz, after }: Followed,
   emit: (events: TailEvent[]) => void,
   signal: AbortSignal,
 ): Promise<void> {
   let last = after;
   let failures = 0;
   while (!signal.aborted) {
+    const connection = new AbortController();
+    let silence = setTimeout(() => connection.abort(), SILENCE_MAX_MS);
     try {
-      const response = await open(address('/api/v1/logs/tail', { q, after: last }), {
-        signal,
+      const response = await open(address('/api/v1/logs/tail', { q, tz, after: last }), {
+        signal: AbortSignal.any([signal, connection.signal]),
         headers: { accept: 'text/event-stream' },
       });
       // A new stream names the missing collectors again.
@@ -66,6 +77,8 @@ export async function tail(
         const { done, value } = (await reader?.read()) ?? { done: true, value: undefined };
         if (done) break;
         failures = 0;
+        clearTimeout(silence);
+        silence = setTimeout(() => connection.abort(), SILENCE_MAX_MS);
         const found = events(text + value);
         text = found.rest;
         const batch: TailEvent[] = [];
@@ -90,6 +103,8 @@ export async function tail(
       }
     } catch {
       if (signal.aborted) return;
+    } finally {
+      clearTimeout(silence);
     }
     emit([{ kind: 'state', state: 'reconnecting' }]);
     const wait = WAIT_MS[Math.min(failures, WAIT_MS.length - 1)] ?? 5000;
