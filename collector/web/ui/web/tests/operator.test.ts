@@ -68,7 +68,7 @@ test('a view is saved, found again from another page, renamed and deleted, by ke
   await other.page.getByRole('dialog').getByRole('link', { name: 'Errors of the shop' }).waitFor();
   expect(await accessibility(other.page)).toEqual([]);
   await other.page.keyboard.press('Enter');
-  await other.page.waitForURL(`${WEB}/ui/logs?q=level%3Aerror&since=15m`);
+  await other.page.waitForURL(`${WEB}/ui/logs?q=level%3Aerror&since=15m&tz=Asia%2FSeoul`);
   await other.page.locator('.log li.e').first().waitFor();
   await other.context.close();
 
@@ -91,13 +91,13 @@ test('the id of a trace leads to the trace, wherever it is pasted', async () => 
   await page.locator('.log .time').first().waitFor();
   await runQuery(page, trace.toUpperCase());
   await page.getByRole('link', { name: 'View trace' }).click();
-  await page.waitForURL(`${WEB}/ui/trace/${trace}`);
+  await page.waitForURL(`${WEB}/ui/trace/${trace}*`);
   await page.goto(`${WEB}/ui/traces`);
   await page.locator('.found li').first().waitFor();
   await runQuery(page, `00-${trace}-00f067aa0ba902b7-01`);
-  await page.waitForURL(`${WEB}/ui/trace/${trace}`);
+  await page.waitForURL(`${WEB}/ui/trace/${trace}*`);
   await page.goto(`${WEB}/ui/traces/${trace}`);
-  await page.waitForURL(`${WEB}/ui/trace/${trace}`);
+  await page.waitForURL(`${WEB}/ui/trace/${trace}*`);
   await page.locator('.spans li').first().waitFor();
   await context.close();
 });

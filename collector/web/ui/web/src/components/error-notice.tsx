@@ -1,7 +1,6 @@
 // Notices for a failed request and for an incomplete result. Each says what to do.
 import type { ApiError } from '../api/client';
 import { missing } from '../api/missing';
-import { carried } from '../frame/range';
 import { href } from '../frame/router';
 import { texts } from '../frame/texts';
 import { dateTime } from '../frame/time';
@@ -64,7 +63,7 @@ export function ErrorNotice({ error, again }: { error: ApiError; again: () => vo
 export function SampledNotice() {
   return (
     <p class="cut sampled">
-      {text().sampled} <a href={href('/ingest', carried())}>{text().rules}</a>
+      {text().sampled} <a href={href('/ingest')}>{text().rules}</a>
     </p>
   );
 }

@@ -4,7 +4,7 @@ import { get, type Schemas } from '../api/client';
 import { count, duration } from '../frame/figures';
 import type { Range } from '../frame/range';
 import { plural, texts } from '../frame/texts';
-import { clock, zone } from '../frame/time';
+import { dateTime, zone } from '../frame/time';
 import { params, type Query } from '../lib/counts';
 import { PartialNotice } from './error-notice';
 import { at, countIn, ticks, toBuckets, width } from '../lib/scale';
@@ -180,7 +180,7 @@ export function Heatmap({ durations, range, picked, pick, isLate }: HeatmapProps
                   : { left: percent(at(under.start, range)) }
               }
             >
-              {clock(under.start)}, {duration(boundOf(under.row))} – {duration(boundOf(under.row + 1))}{' '}
+              {dateTime(under.start)}, {duration(boundOf(under.row))} – {duration(boundOf(under.row + 1))}{' '}
               <b>{count(countPicked(durations, under))}</b>
             </small>
           )}

@@ -3,10 +3,10 @@ import { useEffect, useState } from 'preact/hooks';
 import { get } from '../api/client';
 import { count } from '../frame/figures';
 import { useLoad } from '../frame/load';
-import { carried, isAutoRefresh, type Range } from '../frame/range';
+import { isAutoRefresh, type Range } from '../frame/range';
 import { href } from '../frame/router';
 import { texts } from '../frame/texts';
-import { minute } from '../frame/time';
+import { dateMinute } from '../frame/time';
 import { within } from '../lib/request-series';
 import { bodyText, plain } from './message';
 import { firstOf, newSince, wasAbsent } from '../lib/newness';
@@ -57,15 +57,7 @@ interface Listed {
 /** Patterns on a page that lists no records; each leads to Logs. */
 export function PatternsOf({ q, range, of }: Pick<Listed, 'q' | 'range' | 'of'>) {
   const begun = useLoad(of, (signal) => firstOf(range, signal)).value ?? range.end;
-  return (
-    <Patterns
-      q={q}
-      range={range}
-      of={of}
-      begun={begun}
-      to={(narrowed) => href('/logs', { ...carried(), q: narrowed })}
-    />
-  );
+  return <Patterns q={q} range={range} of={of} begun={begun} to={(narrowed) => href('/logs', { q: narrowed })} />;
 }
 
 export function Patterns({ q, range, of, begun, to, onNewPatterns }: Listed) {
@@ -137,7 +129,7 @@ export function Patterns({ q, range, of, begun, to, onNewPatterns }: Listed) {
                   ? pattern.count > 2
                     ? text().asBefore
                     : text().rare
-                  : text().newAt(minute(pattern.since))}
+                  : text().newAt(dateMinute(pattern.since))}
             </span>
             {pattern.shapes.length > 0 && (
               <details>

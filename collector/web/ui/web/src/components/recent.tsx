@@ -3,8 +3,8 @@ import type { ComponentChildren } from 'preact';
 import { get, type Record_ } from '../api/client';
 import { duration } from '../frame/figures';
 import { useLoad, type Loaded } from '../frame/load';
-import { carried, rangeParams, type Range } from '../frame/range';
-import { href, param } from '../frame/router';
+import { rangeParams, type Range } from '../frame/range';
+import { href } from '../frame/router';
 import { plural, texts } from '../frame/texts';
 import { dateTime } from '../frame/time';
 import { sign } from '../lib/levels';
@@ -39,12 +39,12 @@ export function RecentRecords({ kind, q, range }: Search & { kind: 'events' | 'l
   const params = { q, ...rangeParams(range), limit: SHOWN };
   const loaded = useLoad(JSON.stringify(params), (signal) => get('/api/v1/logs/search', params, signal));
   return (
-    <Recent kind={kind} all={href('/logs', { ...carried(), q })} loaded={loaded}>
+    <Recent kind={kind} all={href('/logs', { q })} loaded={loaded}>
       {loaded.value?.records.map((record) => {
         const level = sign(record.level);
         return (
           <li key={record.id} class={level?.kind}>
-            <a href={href('/logs', { ...carried(), q, open: record.id })} title={bodyText(record.body).slice(0, 1000)}>
+            <a href={href('/logs', { q, open: record.id })} title={bodyText(record.body).slice(0, 1000)}>
               <time>{dateTime(Date.parse(record.time))}</time>
               <abbr title={level?.name}>{level?.letter}</abbr>
               <b>{legible(kind === 'events' ? eventReason(record) : (record.service ?? ''))}</b>
@@ -69,12 +69,12 @@ export function RecentTraces({ q, range }: Search) {
   const params = { q, ...rangeParams(range), limit: SHOWN };
   const loaded = useLoad(JSON.stringify(params), (signal) => searchTraces(params, signal));
   return (
-    <Recent kind="traces" all={href('/traces', { ...carried(), q })} loaded={loaded}>
+    <Recent kind="traces" all={href('/traces', { q })} loaded={loaded}>
       {loaded.value?.traces.map(({ trace_id, time, root, first, duration_nano, errors }) => {
         const level = sign(errors > 0 ? 'error' : undefined);
         return (
           <li key={trace_id} class={level?.kind}>
-            <a href={href(`/trace/${trace_id}`, { tz: param('tz') })}>
+            <a href={href(`/trace/${trace_id}`)}>
               <time>{dateTime(Date.parse(time))}</time>
               <abbr title={level?.name}>{level?.letter}</abbr>
               <b>{legible((root ?? first)?.service ?? '')}</b>

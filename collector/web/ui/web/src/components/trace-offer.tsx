@@ -1,5 +1,4 @@
 // Links to a trace and its logs when the query is a trace ID.
-import { carried } from '../frame/range';
 import { href } from '../frame/router';
 import { texts } from '../frame/texts';
 import { traceIdIn } from '../lib/trace-id';
@@ -19,7 +18,7 @@ export function TraceOffer({ query }: { query: string }) {
       {query.trim() !== ofTrace && (
         <>
           {' '}
-          · <a href={href('/logs', { ...carried(), q: ofTrace })}>{text().logs}</a>
+          · <a href={href('/logs', { q: ofTrace })}>{text().logs}</a>
         </>
       )}
     </p>

@@ -6,7 +6,7 @@ import { count } from '../frame/figures';
 import { toMoments, type Range } from '../frame/range';
 import { change } from '../frame/router';
 import { texts } from '../frame/texts';
-import { clock, day, minute, zone } from '../frame/time';
+import { dateTime, day, minute, zone } from '../frame/time';
 import { at, joined, ticks, toBuckets, type Bar, type Mark } from '../lib/scale';
 import './volume-chart.css';
 
@@ -112,8 +112,8 @@ export function VolumeChart({
           preserveAspectRatio="none"
           role="img"
           aria-label={text().summary(
-            clock(range.start),
-            clock(range.end),
+            dateTime(range.start),
+            dateTime(range.end),
             sum((bar) => bar.all),
             sum((bar) => bar.errors + bar.warnings),
           )}
@@ -138,7 +138,7 @@ export function VolumeChart({
         )}
         {under && !drag && (
           <small class="pointed" style={place(at(under.start, range))}>
-            {clock(under.start)} <b>{count(under.all)}</b>
+            {dateTime(under.start)} <b>{count(under.all)}</b>
             {under.errors + under.warnings > 0 && (scale?.bad ?? text().bad)(count(under.errors + under.warnings))}
           </small>
         )}

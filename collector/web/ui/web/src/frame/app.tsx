@@ -12,7 +12,6 @@ import { showsFinder, showsKeys, useKeys, type Keys } from './keys';
 import { RETRY_MS } from './load';
 import type { Page } from './page';
 import { Rail } from './rail';
-import { carried } from './range';
 import { go, href, path } from './router';
 import { isForeignTenant } from './session';
 import { ForeignTenant, SignIn } from './sign-in';
@@ -95,7 +94,7 @@ function keysOfPages(): Keys {
     },
   };
   for (const page of pages) {
-    if (page.key) keys[`g ${page.key}`] = () => go(href(page.path, carried()));
+    if (page.key) keys[`g ${page.key}`] = () => go(href(page.path));
   }
   return keys;
 }

@@ -1,5 +1,6 @@
 // What the rail loads by itself: how many incidents are open, how many alerts fire, and the saved views. It waits until the page has had its turn.
 import { useEffect, useState } from 'preact/hooks';
+import { withPrefix } from '../api/prefix';
 import { isFile, present } from './file';
 import { useFiringCount, useOpenIncidentCount } from '../components/alerts';
 import { findings } from '../lib/findings';
@@ -61,7 +62,7 @@ export function SavedViews() {
     <>
       {shown.map(({ name, path }) => (
         <li key={name} class="saved">
-          <a href={path} title={name}>
+          <a href={withPrefix(path)} title={name}>
             {name}
           </a>
         </li>

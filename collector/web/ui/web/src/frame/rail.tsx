@@ -6,7 +6,6 @@ import { EnvironmentChoice } from './environment';
 import { showsFinder, showsKeys } from './keys';
 import type { Page } from './page';
 import { IncidentCount, FiringCount, SavedViews, useIsSettled } from './rail-counts';
-import { carried } from './range';
 import { href } from './router';
 import { Account } from './sign-in';
 import { language, setLanguage, texts } from './texts';
@@ -57,7 +56,7 @@ export function Rail({ current }: { current: Page | undefined }) {
           (page) =>
             page.name && (
               <li key={page.path}>
-                <a href={href(page.path, carried())} aria-current={page.path === at ? 'page' : undefined}>
+                <a href={href(page.path)} aria-current={page.path === at ? 'page' : undefined}>
                   {page.name[language.value]}
                 </a>
                 {loads &&

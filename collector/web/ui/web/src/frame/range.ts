@@ -115,6 +115,13 @@ export function carried(): Changes {
   return { since: param('since'), start: param('start'), end: param('end'), tz: param('tz') };
 }
 
+const HALF_HOUR_MS = 1_800_000;
+
+/** The range for a link from something that happened at a time of its own, such as a span: from half an hour before to half an hour after. */
+export function toAround(start: number, end = start): Changes {
+  return toMoments(start - HALF_HOUR_MS, end + HALF_HOUR_MS);
+}
+
 /** Moves by a part of the range: -0.5 is half a range earlier. */
 export function move(by: number): void {
   const { start, end } = range();

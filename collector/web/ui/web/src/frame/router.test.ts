@@ -33,3 +33,22 @@ test('a link of ours changes the page in place; others are left to the browser',
   press('api');
   expect(path.value).toBe('/traces');
 });
+
+test('a link carries the range, the zone and the environment, unless it names its own', () => {
+  go('/ui/logs?q=x&start=A&end=B&tz=UTC&env=test');
+  const of = (link: string) => Object.fromEntries(new URL(link, location.href).searchParams);
+  expect(of(href('/trace/1'))).toEqual({ start: 'A', end: 'B', tz: 'UTC', env: 'test' });
+  expect(of(href('/traces', { since: '1d', tz: 'Asia/Seoul' }))).toEqual({
+    since: '1d',
+    tz: 'Asia/Seoul',
+    env: 'test',
+  });
+});
+
+test('the order of traces goes along to a comparison and back, and nowhere else', () => {
+  go('/ui/traces?order=slowest');
+  expect(href('/logs')).not.toContain('order');
+  go(href('/compare-traces'));
+  expect(href('/traces')).toContain('order=slowest');
+  expect(href('/traces', { order: null })).not.toContain('order');
+});

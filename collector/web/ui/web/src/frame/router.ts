@@ -28,9 +28,22 @@ function follow(): void {
 /** Values to put into the address; null or an empty text takes a parameter away. */
 export type Changes = Record<string, string | null | undefined>;
 
-/** The address of a page with these parameters. */
+const RANGE = ['since', 'start', 'end'];
+/** The list of traces, and the pages from which one returns to it. */
+const ORDERED = /^\/(?:traces|trace|compare-traces)(?:\/|$)/;
+
+/**
+ * The address of a page with these parameters; every link to another page is built here. It carries the range, the zone, the
+ * environment, the tenant and the order of traces, unless `params` names them. A range is carried or named as a whole.
+ */
 export function href(path: string, params: Changes = {}): string {
-  return BASE + path + tail(new URLSearchParams(), params);
+  const carried = [
+    ...(RANGE.some((name) => name in params) ? [] : RANGE),
+    'tz',
+    ...(ORDERED.test(path) && ORDERED.test(place.value.path) ? ['order'] : []),
+  ];
+  const kept = carried.filter((name) => param(name) !== '').map((name) => [name, param(name)]);
+  return BASE + path + tail(new URLSearchParams(kept), params);
 }
 
 /** The address of this page with some parameters changed. */
@@ -75,7 +88,7 @@ export function param(name: string): string {
 }
 
 /** The address of a page about something with a name. A name that no path may hold goes into the parameter `name`. */
-export function hrefOf(page: string, name: string, params: Changes): string {
+export function hrefOf(page: string, name: string, params: Changes = {}): string {
   return /[/\\\0]|^\.*$/.test(name)
     ? href(page, { name, ...params })
     : href(`${page}/${encodeURIComponent(name)}`, params);

@@ -85,6 +85,11 @@ export function dateTime(milliseconds: number, zoned = zone(), now = Date.now())
   return date(milliseconds, zoned) === date(now, zoned) ? time : `${day(milliseconds, zoned, now)} ${time}`;
 }
 
+/** Like {@link dateTime}, without seconds. */
+export function dateMinute(milliseconds: number): string {
+  return dateTime(milliseconds).slice(0, -3);
+}
+
 /** Milliseconds since 1970 of the API's nanoseconds, with what is below a millisecond as a fraction. */
 export function ofNanoseconds(text: string): number {
   const nanoseconds = BigInt(text);
@@ -126,8 +131,8 @@ export function parse(text: string, zoned = zone(), now = present()): number | n
   return asUtc - offset(guess, zoned);
 }
 
-/** The time that some figures cover: `12:03–12:30`, with the days if they differ. */
+/** The time that some figures cover: `12:03–12:30`, with the days unless they are today. */
 export function period({ start, end }: { start: number; end: number }): string {
-  if (day(start) === day(end)) return `${minute(start)}–${minute(end)}`;
+  if (day(start) === day(end)) return `${dateMinute(start)}–${minute(end)}`;
   return `${day(start)} ${minute(start)} – ${day(end)} ${minute(end)}`;
 }

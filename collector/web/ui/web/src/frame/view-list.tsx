@@ -11,7 +11,7 @@ import { nameOf } from './keys';
 import { useLoad } from './load';
 import { go, place } from './router';
 import { language, texts } from './texts';
-import { dateTime } from './time';
+import { dateTime, zone } from './time';
 import { partsOf, pathToKeep, remove, save, showsViews, views, type View } from './views';
 
 const text = texts({
@@ -79,7 +79,7 @@ export function ViewList() {
   const isTaken = list?.some((view) => view.name === name.trim()) ?? false;
   const keep = async (event: Event) => {
     event.preventDefault();
-    const path = pathToKeep(place.value.path, place.value.params);
+    const path = pathToKeep(place.value.path, place.value.params, zone());
     if (await change(() => save({ name, path }, isTaken ? name : undefined))) setName('');
   };
   const keys = (event: KeyboardEvent) => {

@@ -34,13 +34,13 @@ async function all(response: Response): Promise<View[]> {
 
 /**
  * The address of a page as a view keeps it. "The last hour" stays the last hour; a record that is open belongs to a view
- * only when its time does not move on.
+ * only when its time does not move on. The zone is always kept, since it decides what `09:00` and `by 1d` mean.
  */
-export function pathToKeep(path: string, params: URLSearchParams): string {
+export function pathToKeep(path: string, params: URLSearchParams, zone: string): string {
   const kept = new URLSearchParams(params);
+  kept.set('tz', zone);
   if (!kept.get('start')) for (const name of ['open', 'around', 'of']) kept.delete(name);
-  const text = kept.toString();
-  return BASE + path + (text ? `?${text}` : '');
+  return `${BASE}${path}?${kept}`;
 }
 
 /** Page, query and time of a view, to tell it from others. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { firstPage } from '../frame/start';
+import { firstPage } from '../frame/arrival';
 import { withOthers, type Collectors } from './collectors';
 
 function pageFor(is_self: boolean): string {

@@ -1,6 +1,6 @@
 // The address of a comparison: what a selection has in common, against the rest of a query. Its times are absolute.
 import { toMoments, type Range } from '../frame/range';
-import { href, param } from '../frame/router';
+import { href } from '../frame/router';
 import type { Fault } from './findings';
 import { condition } from './query-syntax';
 
@@ -28,7 +28,6 @@ export function toComparison({ signal, selected, among, range, during, slowest }
     from: part?.start,
     to: part?.end,
     ...toMoments(range.start, range.end),
-    tz: param('tz'),
   });
 }
 

@@ -1,7 +1,7 @@
 // Hosts, workloads and pods: their types, their addresses, and their states and problems in words. The server knows their metrics.
 import { get, type Schemas } from '../api/client';
 import { count, duration, share } from '../frame/figures';
-import { carried, rangeParams, type Range } from '../frame/range';
+import { rangeParams, type Range } from '../frame/range';
 import { hrefOf, type Changes } from '../frame/router';
 import { plural, texts } from '../frame/texts';
 
@@ -188,13 +188,13 @@ export function problemText(kind: Problem['kind'], { part, reason, value, target
 
 type Place = { name: string; namespace?: string | undefined; cluster?: string | undefined };
 
-export const toHost = ({ name, cluster }: Place, time: Changes = carried()) =>
+export const toHost = ({ name, cluster }: Place, time: Changes = {}) =>
   hrefOf('/infrastructure/host', name, { cluster, ...time });
 
-export const toPod = ({ name, namespace, cluster }: Place, time: Changes = carried()) =>
+export const toPod = ({ name, namespace, cluster }: Place, time: Changes = {}) =>
   hrefOf('/infrastructure/pod', name, { namespace, cluster, ...time });
 
-export const toWorkload = ({ name, namespace, kind, cluster }: Place & { kind: string }, time: Changes = carried()) =>
+export const toWorkload = ({ name, namespace, kind, cluster }: Place & { kind: string }, time: Changes = {}) =>
   hrefOf('/infrastructure/workload', name, { namespace, kind, cluster, ...time });
 
 /** The host or workload of a problem; null for a volume that no known pod uses. */
@@ -204,7 +204,7 @@ export function subjectOf({ object_kind: kind, object_name: name, namespace, clu
 }
 
 /** The link to the page of a problem's host or workload. */
-export function objectLink(facts: ProblemFacts, time: Changes = carried()): Link | undefined {
+export function objectLink(facts: ProblemFacts, time: Changes = {}): Link | undefined {
   const { object_kind: kind, object_name: name, namespace, cluster } = facts;
   if (kind === 'Volume') return undefined;
   return kind === 'Host'

@@ -51,11 +51,22 @@ export function refusedOf(accounts: Account[]): Refused[] {
   return all.sort((a, b) => b.requests - a.requests);
 }
 
-/** Records received of each signal. What the process tells of itself is no arrival. */
-export function receivedOf({ accounts, parts, spans }: Ledger): Map<string, number> {
+/** The records that were rejected or dropped, by reason, the most frequent first. Those that a rule dropped are not lost. */
+export function rejectedOf(accounts: Account[]): [reason: string, records: number][] {
+  const reasons = new Map<string, number>();
+  for (const { rejected, dropped } of accounts) {
+    for (const [reason, records] of [...Object.entries(rejected), ...Object.entries(dropped)])
+      reasons.set(reason, (reasons.get(reason) ?? 0) + records);
+  }
+  reasons.delete('rule');
+  return [...reasons].sort((a, b) => b[1] - a[1]);
+}
+
+/** The stored records of each signal. What the process tells of itself is no arrival. */
+export function storedOf({ accounts, parts, spans }: Ledger): Map<string, number> {
   const sums = new Map<string, number>([['logs', 0]]);
   for (const account of accounts) {
-    if (account.tenant !== '_self') sums.set(account.signal, (sums.get(account.signal) ?? 0) + account.received);
+    if (account.tenant !== '_self') sums.set(account.signal, (sums.get(account.signal) ?? 0) + account.stored);
   }
   // The ledger begins anew with the process; what is on disk came before.
   for (const [signal, records] of [

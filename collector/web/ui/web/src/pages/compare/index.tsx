@@ -4,7 +4,7 @@ import { get } from '../../api/client';
 import { count, duration, share } from '../../frame/figures';
 import { useKeys } from '../../frame/keys';
 import { useLoad } from '../../frame/load';
-import { carried, now, range, refresh, toMoments, type Range } from '../../frame/range';
+import { now, range, refresh, toMoments, type Range } from '../../frame/range';
 import { change, go, href, hrefWith, param, path, type Changes } from '../../frame/router';
 import { zone } from '../../frame/time';
 import { useTitle } from '../../frame/title';
@@ -147,8 +147,7 @@ function Chart({ signal, shown, range: within }: { signal: Signal; shown: Shown 
   );
 }
 
-const toList = (signal: Signal, changes: Changes) =>
-  href(signal === 'spans' ? '/traces' : '/logs', { ...carried(), ...changes });
+const toList = (signal: Signal, changes: Changes) => href(signal === 'spans' ? '/traces' : '/logs', { ...changes });
 
 function Result({ shown, isLate }: { shown: Shown; isLate: boolean }) {
   const { signal, response, among } = shown;

@@ -3,7 +3,6 @@ import { useState } from 'preact/hooks';
 import { get, type Schemas } from '../../api/client';
 import { count } from '../../frame/figures';
 import { isFile } from '../../frame/file';
-import { carried } from '../../frame/range';
 import { change, href, hrefWith, param } from '../../frame/router';
 import { dateTime } from '../../frame/time';
 import { useTitle } from '../../frame/title';
@@ -210,8 +209,8 @@ function Detail({ group, knownFrom }: { group: Group; knownFrom: string }) {
       <dl>{facts.flatMap(([name, value]) => (value ? [<dt>{name}</dt>, <dd>{value}</dd>] : []))}</dl>
       <p class="onward">
         {example.trace_id && <a href={href(`/trace/${example.trace_id}`, { span: example.span_id })}>{text().trace}</a>}
-        {q_logs && <a href={href('/logs', { ...carried(), q: q_logs })}>{text().logs}</a>}
-        {q_spans && <a href={href('/traces', { ...carried(), q: q_spans })}>{text().traces}</a>}
+        {q_logs && <a href={href('/logs', { q: q_logs })}>{text().logs}</a>}
+        {q_spans && <a href={href('/traces', { q: q_spans })}>{text().traces}</a>}
         {example.stack_trace && <CopyText value={example.stack_trace} label={text().copy} hint="y" hasKey />}
       </p>
     </>

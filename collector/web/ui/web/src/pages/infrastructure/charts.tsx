@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import { bytes, count, share, short } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
-import { carried, type Range } from '../../frame/range';
+import { type Range } from '../../frame/range';
 import { href, named } from '../../frame/router';
 import { Chart, colourAt, DASHES } from '../../components/chart';
 import { ChartActions } from '../../components/chart-actions';
@@ -56,11 +56,7 @@ function Plot({ chart, range }: { chart: ChartQueries; range: Range }) {
     <section class={isLate ? 'late' : undefined}>
       <header>
         <h2>{title}</h2>
-        <a
-          class="act"
-          href={href('/metrics', { ...carried(), q: chart.queries[0]?.q })}
-          aria-label={text().queryOf(title)}
-        >
+        <a class="act" href={href('/metrics', { q: chart.queries[0]?.q })} aria-label={text().queryOf(title)}>
           {text().query}
         </a>
         {first && (

@@ -3,7 +3,7 @@ import type { ComponentChildren } from 'preact';
 import { count } from '../../frame/figures';
 import { listKeys, useKeys } from '../../frame/keys';
 import { useLoad } from '../../frame/load';
-import { carried, now, range, toSince, useAutoRefresh, type Range } from '../../frame/range';
+import { now, range, toSince, useAutoRefresh, type Range } from '../../frame/range';
 import { change, href, hrefWith, named, param, path } from '../../frame/router';
 import { dateTime } from '../../frame/time';
 import { useTitle } from '../../frame/title';
@@ -69,7 +69,7 @@ function Page({ kind, name, subject }: { kind: Kind; name: string; subject: Subj
     <>
       <div class="query-bar">
         <p class="q crumbs">
-          <a class="act" href={href('/infrastructure', carried())}>
+          <a class="act" href={href('/infrastructure')}>
             {text().title}
           </a>{' '}
           / {legible(name)}
@@ -110,7 +110,7 @@ function Absent({ kind, name }: { kind: Kind; name: string }) {
           <a href={hrefWith(toSince('24h'))}>{text().day}</a> ·{' '}
         </>
       )}
-      <a href={href('/logs', { ...carried(), q })}>{text().itsLogs}</a>
+      <a href={href('/logs', { q })}>{text().itsLogs}</a>
     </p>
   );
 }

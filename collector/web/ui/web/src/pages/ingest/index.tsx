@@ -13,7 +13,7 @@ import { zone } from '../../frame/time';
 import { AdviceList } from '../../components/advice';
 import { collectors } from '../../lib/collectors';
 import { condition } from '../../lib/query-syntax';
-import { ledger, refusedOf, type Account, type Ledger, type Stored } from '../../lib/ledger';
+import { ledger, refusedOf, rejectedOf, type Account, type Ledger, type Stored } from '../../lib/ledger';
 import { refusal } from '../../lib/refusals';
 import { Causes, causesOf, refusedRequests } from '../../components/refused';
 import { PartialNotice, ErrorNotice } from '../../components/error-notice';
@@ -185,16 +185,6 @@ const total = (reasons: Record<string, number>) => Object.values(reasons).reduce
 const lostOf = ({ dropped }: Account) => total(dropped) - (dropped['rule'] ?? 0) - (dropped['duplicate'] ?? 0);
 const sum = (accounts: Account[], of: (account: Account) => number) =>
   accounts.reduce((all, account) => all + of(account), 0);
-
-function rejectedOf(accounts: Account[]): [string, number][] {
-  const reasons = new Map<string, number>();
-  for (const { rejected, dropped } of accounts) {
-    for (const [reason, records] of [...Object.entries(rejected), ...Object.entries(dropped)])
-      reasons.set(reason, (reasons.get(reason) ?? 0) + records);
-  }
-  reasons.delete('rule');
-  return [...reasons].sort((a, b) => b[1] - a[1]);
-}
 
 function Accounts({ accounts }: { accounts: Account[] }) {
   return (

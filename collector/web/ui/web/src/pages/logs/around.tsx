@@ -4,7 +4,7 @@ import { get } from '../../api/client';
 import { useLoad } from '../../frame/load';
 import { range, toMoments } from '../../frame/range';
 import { change, hrefWith, param } from '../../frame/router';
-import { ofNanoseconds, precise } from '../../frame/time';
+import { day, ofNanoseconds, precise } from '../../frame/time';
 import { named } from '../../lib/query-syntax';
 import { PartialNotice, ErrorNotice } from '../../components/error-notice';
 import { List } from './list';
@@ -22,7 +22,7 @@ export function Around({ position }: { position: string }) {
   );
   const record = value?.record;
   const at = record ? ofNanoseconds(record.time_unix_nano) : undefined;
-  const time = at === undefined ? '' : precise(at);
+  const time = at === undefined ? '' : `${day(at)} ${precise(at)}`;
   // The search that an old link came from is shown at the record's own time.
   const { start, end } = range();
   const back =

@@ -2,7 +2,7 @@
 import { getJson, type Record_ } from '../../api/client';
 import { duration } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
-import { carried, refresh } from '../../frame/range';
+import { refresh } from '../../frame/range';
 import { change, href } from '../../frame/router';
 import { CopyText } from '../../components/copy-text';
 import { JsonTree, structureOf } from '../../components/json-tree';
@@ -93,7 +93,7 @@ export function Detail({
         <a href={around}>
           {text().around} <kbd>Shift C</kbd>
         </a>
-        {originLinks(record, carried()).map((link) => (
+        {originLinks(record, {}).map((link) => (
           <a key={link.href} href={link.href}>
             {link.text}
           </a>

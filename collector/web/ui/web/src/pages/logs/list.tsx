@@ -9,6 +9,7 @@ import { zone } from '../../frame/time';
 import { copy } from '../../frame/copy';
 import { sign } from '../../lib/levels';
 import { bodyText } from '../../components/message';
+import { daysOf } from '../../components/row-day';
 import { isNarrow } from '../../lib/narrow';
 import { useRows } from '../../lib/rows';
 import type { Line } from './follow';
@@ -102,8 +103,12 @@ export function List({ lines, columns, q, isLate, more, centre }: Listed) {
     w: () => change({ wrap: isWrapped ? null : '1' }, 'replace'),
   });
   const widths = useMemo(() => columnWidths(lines, columns), [lines, columns.join(' ')]);
+  const days = useMemo(
+    () => daysOf(lines.flatMap((line) => ('record' in line ? [Number(line.record.time_unix_nano) / 1e6] : []))),
+    [lines, zoned, language.value],
+  );
   return (
-    <div style={{ '--who': widths[0], '--columns': widths.slice(1).join(' ') }}>
+    <div style={{ ...days, '--who': widths[0], '--columns': widths.slice(1).join(' ') }}>
       {columns.length > 0 && (
         <div class="heads" aria-hidden="true">
           <i />
@@ -149,6 +154,7 @@ export function List({ lines, columns, q, isLate, more, centre }: Listed) {
               <RecordRow
                 record={line.record}
                 above={above && 'record' in above ? timeOf(above.record, zoned) : ''}
+                hasDay={days !== undefined}
                 columns={columns}
                 isOpen={position === open}
                 zone={zoned}

@@ -5,6 +5,7 @@ import { ofNanoseconds, precise, dateTime } from '../../frame/time';
 import { valueOf } from '../../components/record-value';
 import { memo } from '../../lib/memo';
 import { bodyText, Message } from '../../components/message';
+import { Day } from '../../components/row-day';
 import { sign } from '../../lib/levels';
 import { roleOf } from '../../lib/proxies';
 import { colourOf } from '../../lib/services';
@@ -14,6 +15,7 @@ export interface Row {
   record: Record_;
   /** The time of the line above, whose digits are not repeated in ink. */
   above: string;
+  hasDay: boolean;
   columns: string[];
   isOpen: boolean;
   zone: string;
@@ -33,7 +35,7 @@ export function repeated(time: string, above: string): number {
   return same === time.length ? same : Math.max(time.lastIndexOf(':', same - 1), same > 8 ? 8 : -1) + 1;
 }
 
-export const RecordRow = memo(function RecordRow({ record, above, columns, isOpen, zone, q }: Row) {
+export const RecordRow = memo(function RecordRow({ record, above, hasDay, columns, isOpen, zone, q }: Row) {
   const time = timeOf(record, zone);
   const same = repeated(time, above);
   const mark = sign(record.level);
@@ -47,6 +49,7 @@ export const RecordRow = memo(function RecordRow({ record, above, columns, isOpe
         data-position={position}
         title={dateTime(ofNanoseconds(record.time_unix_nano), zone)}
       >
+        {hasDay && <Day time={ofNanoseconds(record.time_unix_nano)} zoned={zone} />}
         <i>{time.slice(0, same)}</i>
         {time.slice(same)}
       </button>

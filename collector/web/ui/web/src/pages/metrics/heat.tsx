@@ -210,7 +210,7 @@ function Behind({ query, histograms: { times, step, all }, chosen, edges, cell: 
       ))}
       {traces.length > OFFERED && <span>{text().moreTraces(count(traces.length - OFFERED))}</span>}
       {searches.slice(0, OFFERED).map(({ service, q, isExact }) => (
-        <a key={q} href={href('/traces', { ...moments, tz: param('tz'), q })}>
+        <a key={q} href={href('/traces', { ...moments, q })}>
           {!isExact ? text().searchAlike(service) : service ? text().searchOf(service) : text().search}
         </a>
       ))}

@@ -1,7 +1,6 @@
 // Lists all metrics with their types and descriptions. A click runs the metric's default query.
 import { useMemo, useState } from 'preact/hooks';
 import { count } from '../../frame/figures';
-import { carried } from '../../frame/range';
 import { href } from '../../frame/router';
 import { closest, useNames } from '../../lib/names';
 import { PartialNotice, ErrorNotice } from '../../components/error-notice';
@@ -63,7 +62,7 @@ export function List({ all, selector }: { all: Metric[]; selector: string }) {
               <tr key={metric.name}>
                 <th scope="row">
                   <a
-                    href={href('/metrics', { ...carried(), q: narrowed(usualQuery(metric), metric.name, selector) })}
+                    href={href('/metrics', { q: narrowed(usualQuery(metric), metric.name, selector) })}
                     title={metric.name}
                   >
                     {metric.name}

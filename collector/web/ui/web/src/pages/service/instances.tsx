@@ -3,7 +3,7 @@ import { present } from '../../frame/file';
 import { bytes, count, duration, share } from '../../frame/figures';
 import { carried, toMoments, type Range } from '../../frame/range';
 import { href, hrefWith } from '../../frame/router';
-import { clock, minute, period } from '../../frame/time';
+import { dateMinute, dateTime, period } from '../../frame/time';
 import { rateText, took } from '../../components/finding-text';
 import { reasonText } from '../../lib/infrastructure';
 import type { Runtime, ServiceInstance } from '../../lib/instances';
@@ -91,7 +91,7 @@ export function Instances({ service, runtime, range }: { service: string; runtim
       )}
       {newest && (
         <p class="cut">
-          {text().restarted(newest.instance.name || service, clock(newest.time))}{' '}
+          {text().restarted(newest.instance.name || service, dateTime(newest.time))}{' '}
           <a
             href={href('/logs', {
               ...carried(),
@@ -148,7 +148,7 @@ function Restarts({ restarts }: Pick<ServiceInstance, 'restarts'>) {
       <b>
         {restarts.length}
         <span>
-          {last.reason && `, ${reasonText(last.reason)}`} {clock(Date.parse(last.time))}
+          {last.reason && `, ${reasonText(last.reason)}`} {dateTime(Date.parse(last.time))}
         </span>
       </b>
     </td>
@@ -157,7 +157,7 @@ function Restarts({ restarts }: Pick<ServiceInstance, 'restarts'>) {
 
 /** Whole minutes, and whole hours from two hours on. */
 function uptime({ is_running, start_time, last_time }: ServiceInstance, range: Range): string {
-  if (!is_running) return text().gone(minute(Date.parse(last_time)));
+  if (!is_running) return text().gone(dateMinute(Date.parse(last_time)));
   if (start_time === null) return '–';
   const milliseconds = Math.min(range.end, present()) - Date.parse(start_time);
   const unit = milliseconds >= 7_200_000 ? 3_600_000 : milliseconds >= 120_000 ? 60_000 : 1000;

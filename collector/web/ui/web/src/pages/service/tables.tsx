@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import { count, share } from '../../frame/figures';
 import { carried } from '../../frame/range';
 import { href } from '../../frame/router';
-import { minute, period } from '../../frame/time';
+import { dateMinute, period } from '../../frame/time';
 import { isSlower, type Series } from '../../lib/request-series';
 import { condition } from '../../lib/query-syntax';
 import { Requests } from '../../components/sparkline';
@@ -50,7 +50,7 @@ export function Operations({
     text().fail,
     'p50',
     'p95',
-    fault ? text().before(minute(Date.parse(fault.since))) : text().earlier,
+    fault ? text().before(dateMinute(Date.parse(fault.since))) : text().earlier,
   ];
   return (
     <section>

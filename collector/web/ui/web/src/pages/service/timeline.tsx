@@ -2,7 +2,7 @@
 import { useMemo } from 'preact/hooks';
 import { duration, short } from '../../frame/figures';
 import type { Range } from '../../frame/range';
-import { clock } from '../../frame/time';
+import { dateTime } from '../../frame/time';
 import { condition } from '../../lib/query-syntax';
 import type { Course, Series } from '../../lib/request-series';
 import type { Findings } from '../../lib/findings';
@@ -48,7 +48,7 @@ export function Timeline({ service, course, series, range, releases, isLate }: D
   };
   const marks = releases.map(({ version, time }) => ({
     time: Date.parse(time),
-    text: text().deployed(version, clock(Date.parse(time))),
+    text: text().deployed(version, dateTime(Date.parse(time))),
   }));
   const times = useMemo(() => series.all.map((_, index) => (start + (index + 0.5) * interval) / 1000), [series]);
   const lines = useMemo(() => PERCENTILES.map((name) => ({ name, values: series[name] })), [series]);

@@ -5,7 +5,7 @@ import { useLoad } from '../../frame/load';
 import { carried, isAutoRefresh, now, range, refresh, useAutoRefresh } from '../../frame/range';
 import { go, href } from '../../frame/router';
 import { texts } from '../../frame/texts';
-import { clock, minute, period, zone } from '../../frame/time';
+import { dateMinute, dateTime, period, zone } from '../../frame/time';
 import { useTitle } from '../../frame/title';
 import { QueryBox } from '../../components/query-box';
 import { Alerts } from '../../components/alerts';
@@ -311,7 +311,7 @@ function Table({
             text().failing,
             'p50',
             'p95',
-            fault ? text().before(minute(Date.parse(fault.since))) : text().earlier,
+            fault ? text().before(dateMinute(Date.parse(fault.since))) : text().earlier,
             text().over,
             text().version,
           ].map((name) => (
@@ -368,7 +368,7 @@ function Table({
               <td>{series && <Line values={series.p95} tone={isSlow ? 'slow' : ''} />}</td>
               <td>
                 {deployed ? (
-                  <b class="calm">{text().at(deployed.version, clock(Date.parse(deployed.time)))}</b>
+                  <b class="calm">{text().at(deployed.version, dateTime(Date.parse(deployed.time)))}</b>
                 ) : (
                   (current.get(one.service) ?? (isService(one) ? '' : text().kinds[one.kind ?? 'external']))
                 )}

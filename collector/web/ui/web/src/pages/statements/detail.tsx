@@ -1,7 +1,6 @@
 // An open statement: its full text, its figures, its callers, and the links to its spans.
 import type { Schemas } from '../../api/client';
 import { count } from '../../frame/figures';
-import { carried } from '../../frame/range';
 import { href } from '../../frame/router';
 import { CopyText } from '../../components/copy-text';
 import { took } from '../../components/finding-text';
@@ -31,8 +30,8 @@ export function Detail({ statement, isSampled }: { statement: Statement; isSampl
       </p>
       <p class="onward">
         {trace_id && <a href={href(`/trace/${trace_id}`)}>{text().trace}</a>}
-        <a href={href('/traces', { ...carried(), q })}>{text().traces}</a>
-        {errors > 0 && <a href={href('/traces', { ...carried(), q: and(q, 'status:error') })}>{text().failed}</a>}
+        <a href={href('/traces', { q })}>{text().traces}</a>
+        {errors > 0 && <a href={href('/traces', { q: and(q, 'status:error') })}>{text().failed}</a>}
         <CopyText value={statement.text} label={text().copy} hint="y" hasKey />
       </p>
     </>

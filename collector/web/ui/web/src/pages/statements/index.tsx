@@ -1,7 +1,6 @@
 // Database statements by their total time. A statement opens with its full text and the operations that run it.
 import { get } from '../../api/client';
 import { count, duration, share } from '../../frame/figures';
-import { carried } from '../../frame/range';
 import { href, hrefWith, param } from '../../frame/router';
 import { useTitle } from '../../frame/title';
 import { ErrorNotice, PartialNotice } from '../../components/error-notice';
@@ -24,7 +23,7 @@ export default function Statements() {
   const loops = statements.filter((one) => one.is_n_plus_one).length;
   // A database whose spans have no statements is still reached from the service map.
   const traces = database && (
-    <a class="act" href={href('/traces', { ...carried(), q: callsOf(database, 'database') })}>
+    <a class="act" href={href('/traces', { q: callsOf(database, 'database') })}>
       {text().callsTo(database)}
     </a>
   );

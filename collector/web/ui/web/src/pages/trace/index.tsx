@@ -59,7 +59,7 @@ export default function TracePage() {
           <Spans id={id} trace={value} tree={tree} again={again} />
         </Colours.Provider>
       )}
-      {value && !tree && <Logs records={value.logs} begun={null} chosen="" id={id} />}
+      {value && !tree && <Logs trace={value} begun={null} chosen="" id={id} />}
     </>
   );
 }
@@ -217,7 +217,7 @@ function Spans({ id, trace, tree, again }: { id: string; trace: Trace; tree: Tre
         </p>
       )}
       <div class="under">
-        <Logs records={trace.logs} begun={tree.begun} chosen={chosen?.span.span_id ?? ''} id={id} />
+        <Logs trace={trace} begun={tree.begun} chosen={chosen?.span.span_id ?? ''} id={id} />
         {chosen && <SpanDetail node={chosen} tree={tree} trace={trace} />}
       </div>
     </>

@@ -1,8 +1,8 @@
 // The logs of a trace, of all its services, in order of time. Those of the chosen span are marked.
 import { useContext } from 'preact/hooks';
-import type { Record_ } from '../../api/client';
 import { count } from '../../frame/figures';
-import { change, href } from '../../frame/router';
+import { toAround } from '../../frame/range';
+import { change, href, type Changes } from '../../frame/router';
 import { sign } from '../../lib/levels';
 import { Message } from '../../components/message';
 import { roleOf } from '../../lib/proxies';
@@ -33,23 +33,27 @@ export function recordsOf(
     : { q: ofTrace, label: text().traceRecords };
 }
 
-export function Logs({
-  records,
-  begun,
-  chosen,
-  id,
-}: {
-  records: Record_[];
-  begun: bigint | null;
-  chosen: string;
-  id: string;
-}) {
+/** A range that has all spans and log records of a trace, however long ago it was. */
+export function rangeOf({ spans, logs }: Pick<Trace, 'spans' | 'logs'>): Changes {
+  const times = [
+    ...spans.flatMap(({ time, duration_nano }) => [Date.parse(time), Date.parse(time) + duration_nano / 1e6]),
+    ...logs.map(({ time }) => Date.parse(time)),
+  ];
+  return toAround(
+    times.reduce((first, time) => Math.min(first, time)),
+    times.reduce((last, time) => Math.max(last, time)),
+  );
+}
+
+export function Logs({ trace, begun, chosen, id }: { trace: Trace; begun: bigint | null; chosen: string; id: string }) {
+  const records = trace.logs;
   const colourOf = useContext(Colours);
   const first = begun ?? BigInt(records[0]?.time_unix_nano ?? 0);
   return (
     <section>
       <h2>
-        {text().logs} {records.length > 0 && <span>{text().logsOf(count(records.length))}</span>}
+        {text().logs}{' '}
+        {records.length > 0 && <span>{text().logsOf(count(records.length) + (trace.has_more_logs ? '+' : ''))}</span>}
       </h2>
       {records.length === 0 && <p class="remark">{text().noLogs}</p>}
       <ol class="of-trace">
@@ -77,9 +81,9 @@ export function Logs({
           );
         })}
       </ol>
-      {records.length > SHOWN && (
+      {(records.length > SHOWN || trace.has_more_logs) && (
         <p class="cut">
-          <a href={href('/logs', { q: `trace_id:${id}`, since: '7d' })}>{text().moreLogs}</a>
+          <a href={href('/logs', { q: `trace_id:${id}`, ...rangeOf(trace) })}>{text().moreLogs}</a>
         </p>
       )}
     </section>

@@ -1,8 +1,8 @@
 // The chosen span: how long it took and what is usual, its attributes, events and links, and the ways on.
+import { useMemo } from 'preact/hooks';
 import { duration } from '../../frame/figures';
-import { present } from '../../frame/file';
-import { toMoments } from '../../frame/range';
-import { href, param } from '../../frame/router';
+import { toAround } from '../../frame/range';
+import { href } from '../../frame/router';
 import { nanoseconds } from '../../frame/time';
 import { CopyText } from '../../components/copy-text';
 import { JsonTree, structureOf } from '../../components/json-tree';
@@ -11,17 +11,12 @@ import { originLinks } from '../../lib/infrastructure';
 import { condition, fieldName } from '../../lib/query-syntax';
 import type { Trace } from '../../lib/spans';
 import { StackTrace } from '../../components/stack-trace';
-import { recordsOf } from './logs';
+import { rangeOf, recordsOf } from './logs';
 import { text } from './texts';
 import type { Node, Tree } from '../../lib/tree';
 import { useUsual } from './usual';
 
 const shown = (value: unknown) => (typeof value === 'string' ? plain(value) : JSON.stringify(value));
-
-const HOUR = 3_600_000;
-
-/** A trace has no range, so its pod and host open at the hour around a span. That is the usual last hour if the span is recent. */
-const around = (time: number) => (present() - time < HOUR / 2 ? {} : toMoments(time - HOUR / 2, time + HOUR / 2));
 
 export function SpanDetail({ node, tree, trace }: { node: Node; tree: Tree; trace: Trace }) {
   const { span } = node;
@@ -35,6 +30,8 @@ export function SpanDetail({ node, tree, trace }: { node: Node; tree: Tree; trac
     .filter(Boolean)
     .join(' ');
   const records = recordsOf(span, trace);
+  const whole = useMemo(() => rangeOf(trace), [trace]);
+  const around = toAround(Date.parse(span.time));
   return (
     <section class="span">
       <h2 class="whole">
@@ -118,9 +115,9 @@ export function SpanDetail({ node, tree, trace }: { node: Node; tree: Tree; trac
         </dl>
       </details>
       <p class="go">
-        <a href={href('/traces', { q: like })}>{text().like}</a>
-        <a href={href('/logs', { q: records.q, since: '7d' })}>{records.label}</a>
-        {originLinks(span, { ...around(Date.parse(span.time)), tz: param('tz') }).map((link) => (
+        <a href={href('/traces', { q: like, ...around })}>{text().like}</a>
+        <a href={href('/logs', { q: records.q, ...whole })}>{records.label}</a>
+        {originLinks(span, around).map((link) => (
           <a key={link.href} href={link.href}>
             {link.text}
           </a>

@@ -1,9 +1,9 @@
 import { render, type ComponentChild } from 'preact';
 import { expect, test } from 'vitest';
 import type { Record_ } from '../../api/client';
-import type { Span, TraceSummary } from '../../lib/spans';
+import type { Span, Trace, TraceSummary } from '../../lib/spans';
 import { Clocks, Finding } from '.';
-import { Logs, recordsOf } from './logs';
+import { Logs, rangeOf, recordsOf } from './logs';
 import { causeOf, treeOf, type Node } from '../../lib/tree';
 
 const span: Span = {
@@ -57,7 +57,7 @@ test('the headline says that a span failed, and with which status', () => {
 
 test('the lines of a sidecar are marked', () => {
   expect(
-    textsOf(<Logs records={[record('cart', { resource }), record('web')]} begun={null} chosen="" id="t" />, 'li p'),
+    textsOf(<Logs trace={{ logs: [record('cart', { resource  } as Trace}), record('web')]} begun={null} chosen="" id="t" />, 'li p'),
   ).toEqual(['sidecar in GET /', 'GET /']);
 });
 
@@ -77,4 +77,12 @@ test('a span that got a new id leads to the records with the id that it was sent
   expect(recordsOf(renamed, { logs: [record('cart', { span_id: 'a' })], has_more_logs: false }).q).toBe(
     'trace_id:t span_id:b',
   );
+});
+
+test('the logs of a trace are searched at its own time, also those that came long after its spans', () => {
+  const spans = [{ ...span, time: '2026-03-01T12:00:00Z' }];
+  expect(rangeOf({ spans, logs: [record('cart', { time: '2026-03-01T15:00:00Z' })] })).toMatchObject({
+    start: '2026-03-01T11:30:00.000Z',
+    end: '2026-03-01T15:30:00.000Z',
+  });
 });

@@ -21,6 +21,7 @@ import { bodyText } from '../../components/message';
 import { NoResults } from '../../components/no-results';
 import { and, named, pipes, servicesIn } from '../../lib/query-syntax';
 import { PartialNotice, ErrorNotice, SampledNotice } from '../../components/error-notice';
+import { Day, daysOf } from '../../components/row-day';
 import { countIn } from '../../lib/scale';
 import { CompareLink, Selection, usePicked } from '../../components/selection';
 import { colourOf } from '../../lib/services';
@@ -253,8 +254,9 @@ function List({ traces, columns, isLate }: { traces: TraceSummary[]; columns: st
       : null;
   const values = useLoad(key, (signal) => valuesOfTraces(traces, columns, signal));
   const most = Math.max(1, ...traces.map((trace) => trace.duration_nano));
+  const days = daysOf(traces.map((trace) => ofNanoseconds(trace.time_unix_nano)));
   return (
-    <div class={columns.length > 0 ? 'with-columns' : undefined} style={{ '--count': columns.length }}>
+    <div class={columns.length > 0 ? 'with-columns' : undefined} style={{ ...days, '--count': columns.length }}>
       {values.error && <ErrorNotice error={values.error} again={values.again} />}
       {columns.length > 0 && traces.length > 0 && (
         <div class="found-heads">
@@ -271,6 +273,7 @@ function List({ traces, columns, isLate }: { traces: TraceSummary[]; columns: st
             key={trace.trace_id}
             trace={trace}
             most={most}
+            hasDay={days !== undefined}
             cells={columns.map((column) => values.value?.get(column)?.get(trace.trace_id)?.join(', ') ?? '')}
           />
         ))}
@@ -279,12 +282,12 @@ function List({ traces, columns, isLate }: { traces: TraceSummary[]; columns: st
   );
 }
 
-function Row({ trace, most, cells }: { trace: TraceSummary; most: number; cells: string[] }) {
+function Row({ trace, most, hasDay, cells }: { trace: TraceSummary; most: number; hasDay: boolean; cells: string[] }) {
   const time = ofNanoseconds(trace.time_unix_nano);
   const named = trace.root ?? trace.first;
   return (
     <li class={trace.errors > 0 ? 'e' : undefined}>
-      <time title={dateTime(time)}>{precise(time)}</time>
+      <Time time={time} hasDay={hasDay} />
       {trace.errors > 0 ? <abbr title={text().error}>E</abbr> : <i />}
       <a href={href(`/trace/${trace.trace_id}`)} title={named && `${named.service} ${named.name}`}>
         {named && (
@@ -320,12 +323,22 @@ function Row({ trace, most, cells }: { trace: TraceSummary; most: number; cells:
   );
 }
 
+function Time({ time, hasDay }: { time: number; hasDay: boolean }) {
+  return (
+    <time title={dateTime(time)}>
+      {hasDay && <Day time={time} />}
+      {precise(time)}
+    </time>
+  );
+}
+
 /** A span that came through pipes, which may have removed fields or made new ones. */
 type PipedSpan = Partial<Span> & { time_unix_nano: string; fields?: Record<string, unknown> };
 
 function Spans({ spans }: { spans: PipedSpan[] }) {
+  const days = daysOf(spans.map((span) => ofNanoseconds(span.time_unix_nano)));
   return (
-    <ol class="found piped">
+    <ol class="found piped" style={days}>
       {spans.map((span, index) => {
         const name = (
           <>
@@ -337,7 +350,7 @@ function Spans({ spans }: { spans: PipedSpan[] }) {
           .join(' ');
         return (
           <li key={index} class={span.status === 'error' ? 'e' : undefined}>
-            <time>{precise(ofNanoseconds(span.time_unix_nano))}</time>
+            <Time time={ofNanoseconds(span.time_unix_nano)} hasDay={days !== undefined} />
             {span.status === 'error' ? <abbr title={text().error}>E</abbr> : <i />}
             {span.trace_id ? (
               <a href={href(`/trace/${span.trace_id}`, { span: span.span_id })}>{name}</a>

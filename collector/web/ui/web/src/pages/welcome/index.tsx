@@ -1,16 +1,17 @@
-// While nothing has arrived: what to copy, and whether something comes. The first record leads to the logs by itself.
+// While nothing has arrived: what to copy, and whether something comes. The first data that is stored leads to its page by itself.
 import { useEffect, useRef } from 'preact/hooks';
+import { addressOfArrived, firstPage } from '../../frame/arrival';
 import { count } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
-import { go, href, hrefWith, param } from '../../frame/router';
-import { firstPage } from '../../frame/start';
+import { go, hrefWith, param } from '../../frame/router';
 import { minute } from '../../frame/time';
 import { useTitle } from '../../frame/title';
 import { plural, texts } from '../../frame/texts';
 import { collectors, withOthers } from '../../lib/collectors';
 import { CopyText } from '../../components/copy-text';
 import { endpoints } from '../../lib/endpoints';
-import { ledger, receivedOf, refusedOf } from '../../lib/ledger';
+import { ledger, refusedOf, rejectedOf, storedOf } from '../../lib/ledger';
+import { refusal } from '../../lib/refusals';
 import { Causes, causesOf, refusedRequests } from '../../components/refused';
 import { ErrorNotice } from '../../components/error-notice';
 import { plainText, senders } from './senders';
@@ -31,6 +32,7 @@ const text = texts({
     listening: (grpc: string, http: string) => `listening on ${grpc} (gRPC) and ${http} (HTTP)`,
     since: 'page opened',
     refused: (number: number) => `${plural(number, 'request')} refused`,
+    rejected: (count: string) => `${plural(count, 'record')} not stored`,
     mend: 'causes and fixes',
     credential: 'Senders need a token with the ingest scope:',
   },
@@ -46,6 +48,7 @@ const text = texts({
     listening: (grpc: string, http: string) => `${grpc} (gRPC), ${http} (HTTP)에서 수신 대기 중`,
     since: '페이지를 연 시각',
     refused: (number: number) => `거부된 요청 ${number}건`,
+    rejected: (count: string) => `저장되지 않은 레코드 ${count}건`,
     mend: '원인과 해결 방법',
     credential: '클라이언트에는 ingest 권한이 있는 토큰이 필요합니다:',
   },
@@ -56,23 +59,24 @@ const opened = Date.now();
 export default function Welcome() {
   useTitle(text().title);
   const addresses = useLoad('endpoints', endpoints);
+  // If the store already has records, the user came for the settings, not for the first record.
+  const wasEmpty = useRef<boolean | null>(null);
   const state = useLoad('received', async (signal) => {
     const [received, refused, shared] = await Promise.all([
       ledger(signal),
       refusedRequests(signal),
       collectors(signal),
     ]);
-    return { ledger: received, refused, shared, at: Date.now() };
+    const page = firstPage(withOthers(storedOf(received), shared));
+    wasEmpty.current ??= page === '/welcome';
+    const onward = wasEmpty.current ? await addressOfArrived(page, signal) : null;
+    return { ledger: received, refused, hasData: page !== '/welcome', onward, at: Date.now() };
   });
-  const sums = state.value ? receivedOf(state.value.ledger) : new Map<string, number>();
-  const ofAll = state.value ? withOthers(sums, state.value.shared) : sums;
-  const total = [...ofAll.values()].reduce((all, one) => all + one, 0);
-  // If the store already has records, the user came for the settings, not for the first record.
-  const isEmpty = useRef<boolean | null>(null);
-  if (state.value) isEmpty.current ??= total === 0;
+  const sums = state.value ? storedOf(state.value.ledger) : new Map<string, number>();
+  const hasData = state.value?.hasData ?? false;
   useEffect(() => {
-    if (total > 0 && isEmpty.current) {
-      go(href(firstPage(ofAll), { since: '15m' }), 'replace');
+    if (state.value?.onward) {
+      go(state.value.onward, 'replace');
       return undefined;
     }
     const next = setTimeout(state.again, LOOK_MS);
@@ -81,6 +85,7 @@ export default function Welcome() {
 
   const sender = senders.find((one) => one.name === param('from')) ?? senders.find((one) => one.name === 'curl');
   const causes = state.value ? causesOf(refusedOf(state.value.ledger.accounts), state.value.refused) : [];
+  const rejected = rejectedOf(state.value?.ledger.accounts ?? []);
   const port = (url: string) => new URL(url).port;
   const link = (one: (typeof senders)[number]) => (
     <li key={one.name}>
@@ -92,8 +97,8 @@ export default function Welcome() {
   return (
     <>
       <div class="finding">
-        <h1>{total > 0 ? text().another : text().title}</h1>
-        {total === 0 && (
+        <h1>{hasData ? text().another : text().title}</h1>
+        {!hasData && (
           <p>
             {text().then} {text().demo} <code>outrigger demo</code>
           </p>
@@ -135,6 +140,14 @@ export default function Welcome() {
               <li>{minute(state.value?.at ?? opened)}</li>
             </ol>
           </div>
+          {rejected.map(([reason, records]) => (
+            <p key={reason} class="error-text" role="alert">
+              <b>
+                {text().rejected(count(records))}: {refusal(reason)[0]}.
+              </b>{' '}
+              {refusal(reason)[1]}
+            </p>
+          ))}
           {causes.length > 0 && (
             <div class="refused">
               <h2>
