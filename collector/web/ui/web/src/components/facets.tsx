@@ -1,11 +1,13 @@
 // Beside a list: the values of fields with their counts. A click keeps only one value, or excludes it.
 import { useState } from 'preact/hooks';
+import { isCut } from '../api/missing';
 import { count, share } from '../frame/figures';
 import { useLoad } from '../frame/load';
 import { change, hrefWith, param } from '../frame/router';
 import { texts } from '../frame/texts';
 import type { Signal } from '../lib/compare-link';
 import { facet, fields, type Query } from '../lib/counts';
+import { ErrorNotice, PartialNotice } from './error-notice';
 import { bodyText } from './message';
 import { and, condition, named } from '../lib/query-syntax';
 import './notes.css';
@@ -17,6 +19,7 @@ const text = texts({
     ofService: (service: string) => `in ${service}`,
     none: 'none',
     more: (count: string) => `${count} more`,
+    mostFrequent: (count: string) => `Only the ${count} most frequent are shown.`,
     fewer: 'Show less',
     not: 'Exclude',
     errors: (part: string) => `${part} errors`,
@@ -28,6 +31,7 @@ const text = texts({
     ofService: (service: string) => service,
     none: '없음',
     more: (count: string) => `${count}개 더 보기`,
+    mostFrequent: (count: string) => `가장 많이 나온 ${count}개만 표시합니다.`,
     fewer: '접기',
     not: '제외',
     errors: (part: string) => `오류 ${part}`,
@@ -36,7 +40,7 @@ const text = texts({
 });
 
 const SHOWN = 6;
-const SHOWN_MAX = 100;
+const FIELDS_SHOWN = 24;
 /** Fields whose values do not repeat, or that another facet shows. */
 const UNFIT = new Set([
   'body',
@@ -93,14 +97,15 @@ function Facet({
   const [isWhole, setWhole] = useState(false);
   const within = (q: string) => (service ? and(q, condition('service', service)) : q);
   const {
-    value: values,
+    value: found,
     error,
+    again,
     isLate,
   } = useLoad(of && `facet ${field} ${service} ${of}`, (signal) =>
     facet(source, { ...query, q: within(query.q) }, field, signal),
   );
-  if ((error && !values) || (!isChosen && !values?.length)) return null;
-  const all = (values ?? []).slice(0, SHOWN_MAX);
+  const all = found?.values ?? [];
+  if (!isChosen && all.length === 0 && !found?.cutShort) return null;
   const most = Math.max(1, ...all.map((one) => one.count));
   const hide = () =>
     change(
@@ -147,16 +152,20 @@ function Facet({
           );
         })}
       </ul>
+      {isWhole && found?.hasMore && <p class="cut">{text().mostFrequent(count(all.length))}</p>}
       {all.length > SHOWN && (
         <button type="button" onClick={() => setWhole(!isWhole)}>
-          {isWhole ? text().fewer : text().more(count(all.length - SHOWN))}
+          {isWhole ? text().fewer : text().more(count(all.length - SHOWN) + (found?.hasMore ? '+' : ''))}
         </button>
       )}
+      {found?.cutShort && isCut(found.cutShort) && <PartialNotice reason={found.cutShort} onward={again} />}
+      {error && isChosen && <ErrorNotice error={error} again={again} />}
     </section>
   );
 }
 
 function MoreFields({ source, query, of, shown, chosen }: Counted & { shown: string[]; chosen: string[] }) {
+  const [isWhole, setWhole] = useState(false);
   const { value } = useLoad(of && `fields ${of}`, (signal) => fields(source, query, signal));
   const names = (value?.fields ?? [])
     .map((field) => field.name)
@@ -166,7 +175,7 @@ function MoreFields({ source, query, of, shown, chosen }: Counted & { shown: str
     <section class="fields">
       <h2>{text().fields}</h2>
       <ul>
-        {names.slice(0, 24).map((name) => (
+        {(isWhole ? names : names.slice(0, FIELDS_SHOWN)).map((name) => (
           <li key={name}>
             <button type="button" onClick={() => change({ facets: [...chosen, name].join(' ') }, 'replace')}>
               {name}
@@ -174,6 +183,12 @@ function MoreFields({ source, query, of, shown, chosen }: Counted & { shown: str
           </li>
         ))}
       </ul>
+      {isWhole && value?.has_more && <p class="cut">{text().mostFrequent(count(names.length))}</p>}
+      {names.length > FIELDS_SHOWN && (
+        <button type="button" class="act" onClick={() => setWhole(!isWhole)}>
+          {isWhole ? text().fewer : text().more(count(names.length - FIELDS_SHOWN) + (value?.has_more ? '+' : ''))}
+        </button>
+      )}
     </section>
   );
 }

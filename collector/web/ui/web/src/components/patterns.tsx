@@ -1,6 +1,7 @@
 // The patterns of the log records that match a query, new ones first.
 import { useEffect, useState } from 'preact/hooks';
 import { get } from '../api/client';
+import { isCut } from '../api/missing';
 import { count } from '../frame/figures';
 import { useLoad } from '../frame/load';
 import { isAutoRefresh, type Range } from '../frame/range';
@@ -12,6 +13,7 @@ import { bodyText, plain } from './message';
 import { firstOf, newSince, wasAbsent } from '../lib/newness';
 import { and, ofPattern } from '../lib/query-syntax';
 import { width } from '../lib/scale';
+import { PartialNotice } from './error-notice';
 import { Line } from './sparkline';
 
 const text = texts({
@@ -23,6 +25,7 @@ const text = texts({
     shapes: (count: string) => `${count} shapes`,
     moreShapes: (count: string) => `and ${count} more`,
     more: (more: string, fresh: number) => `${more} more, ${fresh || 'none'} new`,
+    mostFrequent: (count: string) => `Only the ${count} most frequent are shown.`,
     fewer: 'Show less',
   },
   ko: {
@@ -33,6 +36,7 @@ const text = texts({
     shapes: (count: string) => `세부 패턴 ${count}개`,
     moreShapes: (count: string) => `외 ${count}개`,
     more: (more: string, fresh: number) => `${more}개 더, 새 패턴 ${fresh}개`,
+    mostFrequent: (count: string) => `가장 많이 나온 ${count}개만 표시합니다.`,
     fewer: '접기',
   },
 });
@@ -147,6 +151,8 @@ export function Patterns({ q, range, of, begun, to, onNewPatterns }: Listed) {
           </li>
         ))}
       </ul>
+      {isWhole && value.has_more && <p class="cut">{text().mostFrequent(count(all.length))}</p>}
+      {value.cut_short && isCut(value.cut_short) && <PartialNotice reason={value.cut_short} />}
       {rest.length > 0 && (
         <button type="button" onClick={() => setWhole(!isWhole)}>
           {isWhole

@@ -43,6 +43,7 @@ const text = texts({
     logs: (count: string) => plural(count, 'record'),
     spans: (count: string) => plural(count, 'span'),
     exports: 'Export as CSV',
+    incomplete: 'This table is incomplete.',
     draw: (column: string) => `Chart ${column}`,
     more: (count: string) => `${count} more`,
     andMore: (count: string) => `and ${count} more`,
@@ -57,6 +58,7 @@ const text = texts({
     logs: (count: string) => `레코드 ${count}건`,
     spans: (count: string) => `스팬 ${count}개`,
     exports: 'CSV로 내보내기',
+    incomplete: '이 표에는 결과의 일부만 있습니다.',
     draw: (column: string) => `${column} 차트`,
     more: (count: string) => `${count}행 더`,
     andMore: (count: string) => `외 ${count}개`,
@@ -101,8 +103,11 @@ export function Table({ source, query, of, list, panel }: Piped) {
     );
   if (!value) return <section />;
   const { response } = value;
+  const beyond = response.cut_short || ('has_more' in response && response.has_more) ? '+' : '';
   const size =
-    'rows' in response ? text().rows(count(response.rows.length)) : text()[source](count(response.records.length));
+    'rows' in response
+      ? text().rows(count(response.rows.length) + beyond)
+      : text()[source](count(response.records.length) + beyond);
   const status = (
     <span role="status">
       <b>{size}</b>, {duration(response.took_ms * 1e6)}
@@ -230,7 +235,10 @@ function Rows({
                 {text().draw(column)}
               </button>
             ))}
-          <button type="button" onClick={() => saveCsv('table.csv', columns, rows)}>
+          <button
+            type="button"
+            onClick={() => saveCsv('table.csv', columns, rows, isWhole ? undefined : text().incomplete)}
+          >
             {text().exports}
           </button>
           <ChartActions

@@ -3,6 +3,7 @@ import { get, type Params } from '../api/client';
 import { rangeParams, type Range } from '../frame/range';
 import { zone } from '../frame/time';
 import type { Signal } from './compare-link';
+import { and } from './query-syntax';
 import { within } from './request-series';
 import { width, widthMs, type Bar } from './scale';
 import { tableOfSpans } from './spans';
@@ -76,22 +77,37 @@ export interface FacetValue {
   errors: number;
 }
 
-/** The values of a field with the share of errors in each, the most frequent first. */
-export async function facet(source: Signal, query: Query, field: string, signal: AbortSignal): Promise<FacetValue[]> {
-  const q = `${query.q} | stats count() as n by ${field} as "value", level as "of level"`;
-  const response = await table(source, { ...query, q }, signal, 5000);
-  const values = new Map<string, FacetValue>();
-  for (const [value, level, n] of 'rows' in response ? (response.rows as [unknown, unknown, number][]) : []) {
-    const key = JSON.stringify(value);
-    const found = values.get(key) ?? { value, count: 0, errors: 0 };
-    found.count += n;
-    if (level === 'error' || level === 'fatal') found.errors += n;
-    values.set(key, found);
-  }
-  const found = [...values.values()].sort((a, b) => b.count - a.count);
-  return field === 'level'
-    ? found.sort((a, b) => LEVELS.indexOf(String(a.value)) - LEVELS.indexOf(String(b.value)))
-    : found;
+/** The values of a field that are listed. */
+const FACET_VALUES_MAX = 100;
+/** The most rows that the server gives. */
+const ROWS_MAX = 10_000;
+
+export interface Facet {
+  values: FacetValue[];
+  /** Rarer values are left out. */
+  hasMore: boolean;
+  cutShort: string | null;
+}
+
+/** The most frequent values of a field, with the errors of each. The server ranks them, since it lists only some. */
+export async function facet(source: Signal, query: Query, field: string, signal: AbortSignal): Promise<Facet> {
+  const ranked = async (q: string, limit: number) => {
+    const counted = `${q} | stats count() as n by ${field} as "value" | sort by n desc`;
+    const response = await table(source, { ...query, q: counted }, signal, limit);
+    const rows = 'rows' in response ? (response.rows as [value: unknown, count: number][]) : [];
+    return { rows, hasMore: 'has_more' in response && response.has_more, cutShort: response.cut_short };
+  };
+  const { rows, hasMore, cutShort } = await ranked(query.q, FACET_VALUES_MAX);
+  const failed = rows.length > 0 ? (await ranked(and(query.q, 'level>=error'), ROWS_MAX)).rows : [];
+  const errors = new Map(failed.map(([value, count]) => [JSON.stringify(value), count]));
+  // Records may arrive between the two queries.
+  const values = rows.map(([value, count]) => ({
+    value,
+    count,
+    errors: Math.min(count, errors.get(JSON.stringify(value)) ?? 0),
+  }));
+  if (field === 'level') values.sort((a, b) => LEVELS.indexOf(String(a.value)) - LEVELS.indexOf(String(b.value)));
+  return { values, hasMore, cutShort };
 }
 
 export function fields(source: Signal, query: Query, signal?: AbortSignal) {

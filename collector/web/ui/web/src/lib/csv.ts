@@ -57,8 +57,10 @@ export function forSpreadsheet(columns: string[], rows: unknown[][], zoned: stri
   return [headings, ...converted];
 }
 
-export function saveCsv(name: string, columns: string[], rows: unknown[][]): void {
-  saveFile(name, csvOf(forSpreadsheet(columns, rows, zone())), 'text/csv');
+/** `cutShort` says what the rows lack. It becomes the last line, as in the server's exports. */
+export function saveCsv(name: string, columns: string[], rows: unknown[][], cutShort?: string): void {
+  const last = cutShort ? [[`# cut short: ${cutShort}`]] : [];
+  saveFile(name, csvOf([...forSpreadsheet(columns, rows, zone()), ...last]), 'text/csv');
 }
 
 /** Lets the browser save a text as a file of this media type. */

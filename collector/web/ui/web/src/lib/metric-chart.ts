@@ -184,6 +184,13 @@ export function figuresOf(values: (number | null)[]): Figures {
   };
 }
 
+/** The lines that get farthest from zero, in their own order. */
+export function farthest(lines: Line[], most: number): Line[] {
+  const ranked = lines.map((line) => ({ line, peak: highest([line]) })).sort((a, b) => b.peak - a.peak);
+  const kept = new Set(ranked.slice(0, most).map(({ line }) => line));
+  return lines.filter((line) => kept.has(line));
+}
+
 /** Two queries of unknown units share a scale unless one's values are this many times the other's. */
 const APART = 5;
 

@@ -6,7 +6,7 @@ import { saveCsv } from '../../lib/csv';
 import type { Mark } from '../../lib/scale';
 import { curveFigureOf } from '../../lib/histogram-queries';
 import type { Example, Line } from '../../lib/lines';
-import { DRAWN, figuresOf, isApart, nameOf, split, type Shown } from '../../lib/metric-chart';
+import { DRAWN, farthest, figuresOf, isApart, nameOf, split, type Shown } from '../../lib/metric-chart';
 import { text } from './texts';
 
 export interface Curve extends Line {
@@ -16,8 +16,8 @@ export interface Curve extends Line {
   past: (number | null)[] | undefined;
 }
 
-/** The curves of a response, on the times of the first query. */
-export function curvesOf(shown: Shown, times: number[], isSecond: boolean, isNamed: boolean): Curve[] {
+/** The highest curves of a response, on the times of the first query. */
+export function curvesOf(shown: Shown, times: number[], isSecond: boolean, isNamed: boolean, most = DRAWN): Curve[] {
   const { differing } = split(shown.lines);
   const keyOf = ({ labels }: Line) => JSON.stringify(Object.entries(labels).sort());
   const placed = (from: number[], { values }: Line) => {
@@ -25,7 +25,7 @@ export function curvesOf(shown: Shown, times: number[], isSecond: boolean, isNam
     return times.map((time) => byTime.get(time) ?? null);
   };
   const past = new Map(shown.past?.lines.map((line) => [keyOf(line), line]));
-  return shown.lines.slice(0, DRAWN).map((line) => {
+  return farthest(shown.lines, most).map((line) => {
     const [own, then] = [nameOf(line, differing), past.get(keyOf(line))];
     return {
       labels: line.labels,
@@ -79,15 +79,20 @@ export function Curves({ shown, second, traced, made, pastName }: Drawn) {
   }, [shown, second]);
   const { styled, figures, lines } = drawn;
   const hasPast = shown.past !== undefined;
-  const save = () =>
+  const save = () => {
+    const all = [
+      ...curvesOf(shown, shown.times, false, Boolean(second), Infinity),
+      ...(second ? curvesOf(second, shown.times, true, true, Infinity) : []),
+    ];
     saveCsv(
       'series.csv',
-      ['time', ...styled.map(({ curve }) => curve.name)],
+      ['time', ...all.map(({ name }) => name)],
       shown.times.map((time, index) => [
         new Date(time * 1000).toISOString(),
-        ...styled.map(({ curve }) => curve.values[index] ?? null),
+        ...all.map(({ values }) => values[index] ?? null),
       ]),
     );
+  };
   return (
     <>
       <Chart

@@ -75,6 +75,7 @@ export function List({ all, selector }: { all: Metric[]; selector: string }) {
           </tbody>
         </table>
       )}
+      {found.length > ROWS && <p class="cut">{text().firstMetrics(count(ROWS))}</p>}
     </>
   );
 }

@@ -55,6 +55,10 @@ const text = texts({
     failed: (count: string) => `${count} failed`,
     rootless: 'root span not yet received',
     more: 'Load more',
+    only: {
+      newest: (count: string) => `Only the newest ${count} are shown. Narrow the query or the range to see others.`,
+      slowest: (count: string) => `Only the slowest ${count} are shown. Narrow the query or the range to see others.`,
+    },
     error: 'error',
     columns: 'Columns',
     matching: (count: string) => plural(count, 'matching span'),
@@ -74,6 +78,11 @@ const text = texts({
     failed: (count: string) => `실패 ${count}개`,
     rootless: '루트 스팬 미수신',
     more: '더 보기',
+    only: {
+      newest: (count: string) => `최신 ${count}개만 표시합니다. 나머지를 보려면 쿼리 조건이나 시간 범위를 좁히세요.`,
+      slowest: (count: string) =>
+        `가장 느린 ${count}개만 표시합니다. 나머지를 보려면 쿼리 조건이나 시간 범위를 좁히세요.`,
+    },
     error: '오류',
     columns: '열',
     matching: (count: string) => `일치하는 스팬 ${count}개`,
@@ -93,12 +102,13 @@ export default function TracesPage() {
   const counted: Query = { q: pipes(wanted).query, range: within };
   const of = JSON.stringify([wanted, within, now.value, zone()]);
   const [limit, setLimit] = useState(PAGE);
-  const found = useLoad(hasPipes ? null : `traces ${order} ${limit} ${of}`, (signal) =>
-    searchTraces({ q: wanted, order, ...rangeParams(within), tz: zone(), limit }, signal),
-  );
+  const found = useLoad(hasPipes ? null : `traces ${order} ${limit} ${of}`, async (signal) => ({
+    ...(await searchTraces({ q: wanted, order, ...rangeParams(within), tz: zone(), limit }, signal)),
+    limit,
+  }));
   const traces = found.value?.traces ?? [];
   // The response reached the limit, so there may be more.
-  const hasMore = traces.length >= limit && limit < MOST;
+  const hasMore = traces.length >= (found.value?.limit ?? PAGE);
   // Durations are the chart of the slowest traces; counts and failures that of the newest.
   const spans = useLoad(order === 'newest' ? `spans ${of}` : null, (signal) =>
     spansOverTime(counted.q, within, signal),
@@ -232,7 +242,8 @@ export default function TracesPage() {
             <List traces={traces} columns={columns} isLate={found.isLate} />
             {isEmpty && (why.value !== undefined || why.error) && <NoResults why={why.value} q={wanted} of="spans" />}
             {found.value?.cut_short && <PartialNotice reason={found.value.cut_short} onward={found.again} />}
-            {hasMore && (
+            {hasMore && traces.length >= MOST && <p class="cut">{text().only[order](count(MOST))}</p>}
+            {hasMore && traces.length < MOST && (
               <button type="button" class="act" onClick={() => setLimit(MOST)}>
                 {text().more}
               </button>
