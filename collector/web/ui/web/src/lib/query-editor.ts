@@ -91,6 +91,22 @@ const queryError = StateField.define<DecorationSet>({
   provide: (field) => EditorView.decorations.from(field),
 });
 
+/**
+ * Replaces a selection before the browser does. Chromium would copy the colour of the old text into a `style` attribute, which the
+ * content security policy forbids.
+ */
+const typingOverSelection = EditorView.domEventHandlers({
+  beforeinput({ inputType, data }, view) {
+    if (inputType !== 'insertText' || data === null || view.state.selection.main.empty) return false;
+    view.dispatch(view.state.replaceSelection(data), { userEvent: 'input.type' });
+    return true;
+  },
+  compositionstart(_, view) {
+    if (!view.state.selection.main.empty) view.dispatch(view.state.replaceSelection(''), { userEvent: 'delete' });
+    return false;
+  },
+});
+
 const look = EditorView.theme({
   '&': { font: 'var(--t-query)/24px var(--code)', color: 'var(--ink)', backgroundColor: 'transparent' },
   '&.cm-focused': { outline: 'none' },
@@ -216,6 +232,7 @@ export function edit({ parent, text, label, hint, run, complete, language }: Wan
         labels.of(labelled(label, hint)),
         language ?? colours,
         queryError,
+        typingOverSelection,
         look,
       ],
     }),

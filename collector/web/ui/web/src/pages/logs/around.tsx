@@ -1,25 +1,18 @@
 // What happened before and after one record: of its own service instance, or of all services.
-import { useState } from 'preact/hooks';
-import { get } from '../../api/client';
-import { useLoad } from '../../frame/load';
 import { range, toMoments } from '../../frame/range';
 import { change, hrefWith, param } from '../../frame/router';
 import { day, ofNanoseconds, precise } from '../../frame/time';
 import { named } from '../../lib/query-syntax';
 import { PartialNotice, ErrorNotice } from '../../components/error-notice';
+import { useContextOf } from './context';
 import { List } from './list';
 import { text } from './texts';
 
-const STEP = 50;
 const MARGIN_MS = 900_000;
 
 export function Around({ position }: { position: string }) {
   const of = param('of') === 'all' ? 'all' : 'stream';
-  const [before, setBefore] = useState(STEP);
-  const [after, setAfter] = useState(STEP);
-  const { value, error, again, isLate } = useLoad(`${position} ${of} ${before} ${after}`, (signal) =>
-    get('/api/v1/logs/context', { id: position, of, before, after }, signal),
-  );
+  const { value, error, again, isLate, widen } = useContextOf(position, of);
   const record = value?.record;
   const at = record ? ofNanoseconds(record.time_unix_nano) : undefined;
   const time = at === undefined ? '' : `${day(at)} ${precise(at)}`;
@@ -48,21 +41,21 @@ export function Around({ position }: { position: string }) {
       {error && <ErrorNotice error={error} again={again} />}
       {value && record && (
         <>
-          {value.after.length >= after && (
-            <button type="button" class="act" onClick={() => setAfter(Math.min(1000, after + 4 * STEP))}>
+          {value.hasMore.after && (
+            <button type="button" class="act" onClick={() => widen('after')}>
               {text().later}
             </button>
           )}
           <List
-            lines={[...value.after, record, ...value.before].map((one) => ({ record: one }))}
+            lines={value.records.map((one) => ({ record: one }))}
             columns={named(param('columns'))}
             q={param('q')}
             centre={position}
             isLate={isLate}
           />
-          {value.cut_short && <PartialNotice reason={value.cut_short} onward={again} />}
-          {value.before.length >= before && (
-            <button type="button" class="act" onClick={() => setBefore(Math.min(1000, before + 4 * STEP))}>
+          {value.cutShort && <PartialNotice reason={value.cutShort} onward={again} />}
+          {value.hasMore.before && (
+            <button type="button" class="act" onClick={() => widen('before')}>
               {text().earlier}
             </button>
           )}

@@ -3,7 +3,7 @@ import { useEffect, useMemo, useState } from 'preact/hooks';
 import { count, duration } from '../../frame/figures';
 import { useKeys } from '../../frame/keys';
 import { useLoad } from '../../frame/load';
-import { change, go, href, param, path } from '../../frame/router';
+import { change, go, href, hrefWith, param, path } from '../../frame/router';
 import { day, precise, zone, zoneName } from '../../frame/time';
 import { useTitle } from '../../frame/title';
 import { QueryBox } from '../../components/query-box';
@@ -12,23 +12,14 @@ import { PartialNotice, ErrorNotice } from '../../components/error-notice';
 import { Colours, coloursAmong } from '../../lib/services';
 import { readTrace, type Trace } from '../../lib/spans';
 import { traceIdIn } from '../../lib/trace-id';
+import { useFoundSpans, type FoundSpans } from './find';
 import { Journey } from './journey';
 import { Logs } from './logs';
 import { isRepeat, repeatsIn, rowsOf } from './repeats';
 import { SpanDetail } from './span-detail';
 import { text } from './texts';
 import { refusalOfSpan, roleOf } from '../../lib/proxies';
-import {
-  causeOf,
-  httpStatusOf,
-  matches,
-  slowestOf,
-  treeOf,
-  visible,
-  type Cause,
-  type Node,
-  type Tree,
-} from '../../lib/tree';
+import { causeOf, httpStatusOf, slowestOf, treeOf, visible, type Cause, type Node, type Tree } from '../../lib/tree';
 import { useUsual } from './usual';
 import { Waterfall, type Zoom } from './waterfall';
 import './trace.css';
@@ -38,6 +29,7 @@ export default function TracePage() {
   const { value, error, again } = useLoad(id, (signal) => readTrace(id, signal));
   const tree = useMemo(() => (value?.spans.length ? treeOf(value.spans) : null), [value]);
   const colours = useMemo(() => coloursAmong(tree?.nodes.map((node) => node.span.service) ?? []), [tree]);
+  const search = useFoundSpans(id, value, tree, param('find'));
   const run = (requested: string) => {
     const other = traceIdIn(requested);
     if (other) go(href(`/trace/${other}`));
@@ -46,7 +38,7 @@ export default function TracePage() {
   const start = tree ? Number(tree.begun / 1_000_000n) : null;
   return (
     <>
-      <QueryBox query={param('find')} label={text().label} hint={text().hint} run={run}>
+      <QueryBox query={param('find')} label={text().label} hint={text().hint} run={run} error={search.error}>
         {start !== null && (
           <span class="when">
             <b>{precise(start)}</b> {day(start)}, {zoneName(zone())}
@@ -54,9 +46,12 @@ export default function TracePage() {
         )}
       </QueryBox>
       {error && <ErrorNotice error={error} again={again} />}
+      {search.error && search.error.details.parameter !== 'q' && (
+        <ErrorNotice error={search.error} again={search.again} />
+      )}
       {value && tree && (
         <Colours.Provider value={colours}>
-          <Spans id={id} trace={value} tree={tree} again={again} />
+          <Spans id={id} trace={value} tree={tree} search={search} again={again} />
         </Colours.Provider>
       )}
       {value && !tree && <Logs trace={value} begun={null} chosen="" id={id} />}
@@ -64,7 +59,15 @@ export default function TracePage() {
   );
 }
 
-function Spans({ id, trace, tree, again }: { id: string; trace: Trace; tree: Tree; again: () => void }) {
+interface SpansProps {
+  id: string;
+  trace: Trace;
+  tree: Tree;
+  search: FoundSpans;
+  again: () => void;
+}
+
+function Spans({ id, trace, tree, search, again }: SpansProps) {
   const [folded, setFolded] = useState(new Set<string>());
   const onlyErrors = param('errors') === '1';
   const isJourney = param('view') === 'journey';
@@ -74,7 +77,7 @@ function Spans({ id, trace, tree, again }: { id: string; trace: Trace; tree: Tre
   const isZoomed = zoom.to - zoom.from < tree.length;
   const nodes = useMemo(() => visible(tree, { folded, onlyErrors, zoom }), [tree, folded, onlyErrors, zoom]);
   const zoomTo = ({ from, to }: Zoom) => change({ zoom: `${Math.max(0, Math.floor(from))}-${Math.ceil(to)}` });
-  const found = useMemo(() => (wanted ? tree.nodes.filter((node) => matches(node, wanted)) : []), [tree, wanted]);
+  const found = search.nodes;
   const root = tree.nodes[0] as Node;
   const usual = useUsual(root.span.service, root.span.name);
   // At twice the usual duration, name the span that took the time.
@@ -132,7 +135,7 @@ function Spans({ id, trace, tree, again }: { id: string; trace: Trace; tree: Tre
   });
   useEffect(() => {
     if (wanted && found.length && !found.includes(chosen as Node)) choose(found[0]);
-  }, [wanted]);
+  }, [wanted, search.isLoading]);
   const failed = tree.nodes.filter((node) => node.failure === 'cause').length;
   const passed = tree.nodes.filter((node) => node.failure === 'passed').length;
   const facts = [
@@ -148,7 +151,7 @@ function Spans({ id, trace, tree, again }: { id: string; trace: Trace; tree: Tre
         <span>
           <b>{text().spans(count(tree.nodes.length))}</b> {facts.join(', ')}
           {isZoomed && <>, {text().zoomed(duration(zoom.to - zoom.from), count(nodes.length))}</>}
-          {wanted && (
+          {wanted && !search.isLoading && !search.error && (
             <span role="status">
               ,{' '}
               {found.length
@@ -185,6 +188,11 @@ function Spans({ id, trace, tree, again }: { id: string; trace: Trace; tree: Tre
       </div>
       {isJourney ? (
         <Journey id={id} />
+      ) : onlyErrors && nodes.length === 0 ? (
+        <p class="remark">
+          {isZoomed ? text().noErrorsInZoom : text().noErrors}{' '}
+          <a href={hrefWith({ errors: null })}>{text().allSpans}</a>
+        </p>
       ) : (
         <Waterfall
           zoom={zoom}

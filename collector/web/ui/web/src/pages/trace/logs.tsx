@@ -14,6 +14,9 @@ import { text } from './texts';
 /** What is drawn here; more are read on the logs page. */
 const SHOWN = 500;
 
+/** The id that a span was sent with, and that searches find. In a trace, spans with equal ids get new ones. */
+export const sentIdOf = (span: Span): string => String(span.attributes?.['outrigger.sent_span_id'] ?? span.span_id);
+
 /** The search for the log records of a span. Many records have no span id: then those of its service in the trace, else of the trace. */
 export function recordsOf(
   span: Span,
@@ -23,10 +26,8 @@ export function recordsOf(
   // The service of a span may be shown with its namespace.
   const ofService = logs.filter(({ service }) => service && `${span.service}.`.startsWith(`${service}.`));
   const mayBeLeftOut = has_more_logs && ofService.some((record) => record.span_id);
-  // Stored records have the id that the span was sent with.
-  const id = span.attributes?.['outrigger.sent_span_id'] ?? span.span_id;
   if (mayBeLeftOut || logs.some((record) => record.span_id === span.span_id))
-    return { q: `${ofTrace} span_id:${String(id)}`, label: text().records };
+    return { q: `${ofTrace} span_id:${sentIdOf(span)}`, label: text().records };
   const record = ofService.find(({ service }) => service === span.service) ?? ofService[0];
   return record
     ? { q: `${ofTrace} ${condition('service', record.service)}`, label: text().serviceRecords }

@@ -57,7 +57,10 @@ test('the headline says that a span failed, and with which status', () => {
 
 test('the lines of a sidecar are marked', () => {
   expect(
-    textsOf(<Logs trace={{ logs: [record('cart', { resource  } as Trace}), record('web')]} begun={null} chosen="" id="t" />, 'li p'),
+    textsOf(
+      <Logs trace={{ logs: [record('cart', { resource }), record('web')] } as Trace} begun={null} chosen="" id="t" />,
+      'li p',
+    ),
   ).toEqual(['sidecar in GET /', 'GET /']);
 });
 
