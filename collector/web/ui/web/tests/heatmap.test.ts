@@ -130,8 +130,8 @@ test('a duration that was counted from spans leads to the search for exactly tho
 
 test('typed queries are drawn in both themes and languages and on a narrow screen', async () => {
   const cases: [query: string, look: Look, edge: string][] = [
-    ['increase(charge_duration_seconds[step()] anchored)', { width: 400, language: 'ko' }, '4.00 s'],
-    ['sum(rate(clock_skew_seconds[5m]))', { theme: 'dark', language: 'ko' }, '-2.00 s'],
+    ['increase(charge_duration_seconds[step()] anchored)', { width: 400, language: 'ko' }, '4.00초'],
+    ['sum(rate(clock_skew_seconds[5m]))', { theme: 'dark', language: 'ko' }, '-2.00초'],
     ['rate(http_server_request_duration_seconds_bucket[2m])', {}, '∞'],
   ];
   for (const [index, [query, look, edge]] of cases.entries()) {

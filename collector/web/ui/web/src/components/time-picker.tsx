@@ -1,5 +1,6 @@
 // Shows and changes the time range and the time zone, at the right end of the query box.
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { spelled } from '../frame/figures';
 import { useKeys } from '../frame/keys';
 import { keep } from '../frame/kept';
 import { move, range, refresh, since, toMoments, toSince, widen } from '../frame/range';
@@ -8,7 +9,6 @@ import { texts } from '../frame/texts';
 import { day, isZone, minute, parse, written, zone, zoneName } from '../frame/time';
 
 const BACK = ['5m', '15m', '30m', '1h', '3h', '6h', '24h', '2d', '7d'] as const;
-type Back = (typeof BACK)[number];
 
 const text = texts({
   en: {
@@ -21,7 +21,7 @@ const text = texts({
     local: 'Browser time',
     invalid:
       'Enter times that exist, as 2026-12-18 03:07, 03:07 or 2026-12-18T03:07:00Z, with the start before the end.',
-    last: (back: string) => (back === '1h' ? 'last hour' : `last ${LENGTHS.en[back as Back] ?? back}`),
+    last: (back: string) => (back === '1h' ? 'last hour' : `last ${spelled(back)}`),
   },
   ko: {
     to: '~',
@@ -33,33 +33,9 @@ const text = texts({
     local: '브라우저 시간',
     invalid:
       '실제로 있는 날짜와 시각을 2026-12-18 03:07, 03:07 또는 2026-12-18T03:07:00Z 형식으로 입력하세요. 시작 시각은 종료 시각보다 빨라야 합니다.',
-    last: (back: string) => `최근 ${LENGTHS.ko[back as Back] ?? back}`,
+    last: (back: string) => `최근 ${spelled(back)}`,
   },
 });
-const LENGTHS: { en: Record<Back, string>; ko: Record<Back, string> } = {
-  en: {
-    '5m': '5 min',
-    '15m': '15 min',
-    '30m': '30 min',
-    '1h': '1 hour',
-    '3h': '3 hours',
-    '6h': '6 hours',
-    '24h': '24 hours',
-    '2d': '2 days',
-    '7d': '7 days',
-  },
-  ko: {
-    '5m': '5분',
-    '15m': '15분',
-    '30m': '30분',
-    '1h': '1시간',
-    '3h': '3시간',
-    '6h': '6시간',
-    '24h': '24시간',
-    '2d': '2일',
-    '7d': '7일',
-  },
-};
 
 export function TimePicker() {
   const [isOpen, setOpen] = useState(false);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { bytes, count, duration, share, short } from './figures';
+import { bytes, count, duration, share, short, spelled } from './figures';
 import { setLanguage } from './texts';
 
 test('figures have three digits that count, and their unit', () => {
@@ -34,4 +34,11 @@ test('a small figure keeps its significant digits', () => {
   ]);
   expect(duration(0.25)).toBe('0.25 ns');
   expect(bytes(-2048)).toBe('-2 KiB');
+});
+
+test('a range has the units of the language', () => {
+  expect(['3h', '1h30m', '1d'].map(spelled)).toEqual(['3 hours', '1 hour 30 min', '1 day']);
+  setLanguage('ko');
+  expect([spelled('3h'), spelled('1h30m'), duration(2.2e9)]).toEqual(['3시간', '1시간 30분', '2.20초']);
+  setLanguage('en');
 });

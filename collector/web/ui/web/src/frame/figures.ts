@@ -1,5 +1,5 @@
 // Figures as people read them: three digits that count, with their unit. What is rounded for good reason says so with ≈.
-import { language } from './texts';
+import { language, plural, texts } from './texts';
 
 const formats = new Map<string, Intl.NumberFormat>();
 
@@ -40,14 +40,37 @@ export function duration(nanoseconds: number): string {
   if (size < 1e3) return `${format(0).format(nanoseconds)} ns`;
   if (size < 1e6) return `${digits(nanoseconds / 1e3)} µs`;
   if (size < 9.995e8) return `${digits(nanoseconds / 1e6)} ms`;
-  if (size < 9.995e9) return `${(nanoseconds / 1e9).toFixed(2)} s`;
-  if (size < 1.2e11) return `${format(1).format(nanoseconds / 1e9)} s`;
+  const [hour, minute, second] = language.value === 'ko' ? ['시간', '분', '초'] : [' h', ' min', ' s'];
+  if (size < 9.995e9) return `${(nanoseconds / 1e9).toFixed(2)}${second}`;
+  if (size < 1.2e11) return `${format(1).format(nanoseconds / 1e9)}${second}`;
   const seconds = Math.round(nanoseconds / 1e9);
   const [minutes, rest] = [Math.floor(seconds / 60), seconds % 60];
-  const [hour, minute, second] = language.value === 'ko' ? ['시간', '분', '초'] : [' h', ' min', ' s'];
   if (minutes < 120) return rest ? `${minutes}${minute} ${rest}${second}` : `${minutes}${minute}`;
   const hours = Math.floor(minutes / 60);
   return minutes % 60 ? `${hours}${hour} ${minutes % 60}${minute}` : `${hours}${hour}`;
+}
+
+const units = texts<Record<string, (count: string) => string>>({
+  en: {
+    s: (count) => `${count} s`,
+    m: (count) => `${count} min`,
+    h: (count) => plural(count, 'hour'),
+    d: (count) => plural(count, 'day'),
+    w: (count) => plural(count, 'week'),
+  },
+  ko: {
+    s: (count) => `${count}초`,
+    m: (count) => `${count}분`,
+    h: (count) => `${count}시간`,
+    d: (count) => `${count}일`,
+    w: (count) => `${count}주`,
+  },
+});
+
+/** A duration of an address or a query in the reader's language: `1h30m` is `1 hour 30 min`, or `1시간 30분`. */
+export function spelled(written: string): string {
+  const inWords = (term: string, number: string, unit: string) => `${units()[unit]?.(number) ?? term} `;
+  return written.replace(/(\d+)([a-z]+)/g, inWords).trim();
 }
 
 function digits(number: number): string {
@@ -56,14 +79,14 @@ function digits(number: number): string {
 
 /** Bytes: `1.2 GiB`. */
 export function bytes(number: number): string {
-  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
+  const names = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
   let unit = 0;
   let left = number;
-  while (Math.abs(left) >= 1024 && unit < units.length - 1) {
+  while (Math.abs(left) >= 1024 && unit < names.length - 1) {
     left /= 1024;
     unit += 1;
   }
-  return `${short(left)} ${units[unit]}`;
+  return `${short(left)} ${names[unit]}`;
 }
 
 /** A share from 0 to 1: `94%`, `0.3%`. A share that is not nothing is never shown as 0. */

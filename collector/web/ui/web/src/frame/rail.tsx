@@ -23,11 +23,12 @@ export function Rail({ current }: { current: Page | undefined }) {
   const at = current?.under ?? current?.path;
   const other = language.value === 'en' ? 'ko' : 'en';
   const loads = useIsSettled() && !wantsSignIn.value;
-  const list = useRef<HTMLUListElement>(null);
-  // On a narrow screen the pages are a line that may be longer than the screen.
+  const list = useRef<HTMLDivElement>(null);
+  // On a narrow screen the pages and settings are one line, which scrolls.
   useEffect(() => {
     const here = list.current?.querySelector<HTMLElement>('[aria-current]');
-    if (list.current && here) list.current.scrollLeft = here.offsetLeft - list.current.offsetLeft - 100;
+    if (list.current && here)
+      list.current.scrollLeft = here.offsetLeft - (list.current.clientWidth - here.offsetWidth) / 2;
   }, [at]);
   return (
     <nav class="rail" aria-label={text().pages}>
@@ -51,61 +52,63 @@ export function Rail({ current }: { current: Page | undefined }) {
         {text().find} <kbd>{FIND_KEY}</kbd>
       </button>
       <EnvironmentChoice />
-      <ul ref={list}>
-        {pages.map(
-          (page) =>
-            page.name && (
-              <li key={page.path}>
-                <a href={href(page.path)} aria-current={page.path === at ? 'page' : undefined}>
-                  {page.name[language.value]}
-                </a>
-                {loads &&
-                  (page.path === '/incidents' ? (
-                    <IncidentCount key={environment.value} />
-                  ) : (
-                    page.path === '/alerts' && <FiringCount key={environment.value} />
-                  ))}
-              </li>
-            ),
-        )}
-        <li class="views">
-          <button
-            type="button"
-            aria-haspopup="dialog"
-            onClick={() => {
-              showsViews.value = true;
-            }}
-          >
-            {text().views}
-          </button>{' '}
-          <kbd>v</kbd>
-        </li>
-        {loads && <SavedViews />}
-      </ul>
-      <Account />
-      <ul class="end">
-        <li>
-          <button type="button" onClick={switchTheme}>
-            {theme() === 'dark' ? text().light : text().dark}
-          </button>
-        </li>
-        <li>
-          <button type="button" lang={other} onClick={() => setLanguage(other)}>
-            {other === 'ko' ? '한국어' : 'English'}
-          </button>
-        </li>
-        <li>
-          <button
-            type="button"
-            onClick={() => {
-              showsKeys.value = true;
-            }}
-          >
-            {text().keys}
-          </button>{' '}
-          <kbd>?</kbd>
-        </li>
-      </ul>
+      <div ref={list} class="places">
+        <ul>
+          {pages.map(
+            (page) =>
+              page.name && (
+                <li key={page.path}>
+                  <a href={href(page.path)} aria-current={page.path === at ? 'page' : undefined}>
+                    {page.name[language.value]}
+                  </a>
+                  {loads &&
+                    (page.path === '/incidents' ? (
+                      <IncidentCount key={environment.value} />
+                    ) : (
+                      page.path === '/alerts' && <FiringCount key={environment.value} />
+                    ))}
+                </li>
+              ),
+          )}
+          <li class="views">
+            <button
+              type="button"
+              aria-haspopup="dialog"
+              onClick={() => {
+                showsViews.value = true;
+              }}
+            >
+              {text().views}
+            </button>{' '}
+            <kbd>v</kbd>
+          </li>
+          {loads && <SavedViews />}
+        </ul>
+        <Account />
+        <ul class="end">
+          <li>
+            <button type="button" onClick={switchTheme}>
+              {theme() === 'dark' ? text().light : text().dark}
+            </button>
+          </li>
+          <li>
+            <button type="button" lang={other} onClick={() => setLanguage(other)}>
+              {other === 'ko' ? '한국어' : 'English'}
+            </button>
+          </li>
+          <li>
+            <button
+              type="button"
+              onClick={() => {
+                showsKeys.value = true;
+              }}
+            >
+              {text().keys}
+            </button>{' '}
+            <kbd>?</kbd>
+          </li>
+        </ul>
+      </div>
     </nav>
   );
 }

@@ -7,6 +7,7 @@ import { dropRestOfDoubleClick } from '../components/change';
 import { Confirm } from '../components/confirm';
 import { ErrorNotice } from '../components/error-notice';
 import { translated } from '../lib/error-messages';
+import { spelled } from './figures';
 import { nameOf } from './keys';
 import { useLoad } from './load';
 import { go, place } from './router';
@@ -163,7 +164,7 @@ function Row({ view, choose, change, onDeleted }: Listed) {
   const { path, query, start, since } = partsOf(view);
   const page = pages.find((one) => path === one.path || path.startsWith(`${one.path}/`));
   const about = page?.name ?? pages.find((one) => one.path === page?.under)?.name;
-  const time = start ? dateTime(Date.parse(start)) : since ? text().last(since) : '';
+  const time = start ? dateTime(Date.parse(start)) : since ? text().last(spelled(since)) : '';
   const rename = async (event: Event) => {
     event.preventDefault();
     if (await change(() => save({ ...view, name }, view.name))) setState('calm');

@@ -21,7 +21,7 @@ test('marks of the axis are round in the zone, not in UTC', () => {
     '21:25',
   ]);
   const days = ticks({ start: noon, end: noon + 4 * 24 * HOUR }, 'Asia/Seoul');
-  expect(days.map((tick) => tick.text)).toContain('19 Dec');
+  expect(days.map((tick) => tick.text)).toContain('19 Dec 2026');
   expect(ticks({ start: noon, end: noon + HOUR }, 'Asia/Kathmandu')[0]?.text).toBe('17:50');
 });
 

@@ -67,10 +67,11 @@ export interface Tick {
   text: string;
 }
 
-/** Four to eight round moments of the zone within a range. */
+/** Up to eight round moments of the zone within a range, or five on a narrow screen. */
 export function ticks(range: Range, zone: string): Tick[] {
   const length = range.end - range.start;
-  const step = WIDTHS.find(([milliseconds]) => length / milliseconds <= 8)?.[0] ?? 7 * DAY;
+  const most = isNarrow() ? 5 : 8;
+  const step = WIDTHS.find(([milliseconds]) => length / milliseconds <= most)?.[0] ?? 7 * DAY;
   // Round in the zone: midnight there, not in UTC.
   const local = (time: number) => {
     const [hours = 0, minutes = 0, seconds = 0] = clock(time, zone).split(':').map(Number);

@@ -2,6 +2,7 @@
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { environment, post, refuseSharedResults, UNLIMITED } from '../../api/client';
 import { environmentName } from '../../frame/environment';
+import { spelled } from '../../frame/figures';
 import { carried, now, range, refresh, since, useAutoRefresh } from '../../frame/range';
 import { change, go, href, hrefOf, named, param } from '../../frame/router';
 import { useTitle } from '../../frame/title';
@@ -121,7 +122,7 @@ function Settings({ shown: { dashboard, revision }, editing }: { shown: ShownDas
           {text().dashboardName} <NameInput value={dashboard.name} save={rename} />
         </label>
         <span>
-          {text().opens(dashboard.since, environmentName(dashboard.environment))}{' '}
+          {text().opens(spelled(dashboard.since), environmentName(dashboard.environment))}{' '}
           {!isCurrent && (
             <button type="button" class="act" onClick={() => void editing.change(() => ({ settings: current }))}>
               {text().keepView}

@@ -188,7 +188,7 @@ const sum = (accounts: Account[], of: (account: Account) => number) =>
 
 function Accounts({ accounts }: { accounts: Account[] }) {
   return (
-    <table class="ledger">
+    <table class="ledger accounts">
       <thead>
         <tr>
           <th scope="col">{text().signal}</th>

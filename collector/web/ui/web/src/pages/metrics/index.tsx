@@ -1,7 +1,7 @@
 // Metrics: one or two queries in PromQL as curves and figures, or as a heatmap where it gives histograms; without one, all metrics to choose from.
 import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import { count, duration } from '../../frame/figures';
+import { count, duration, spelled } from '../../frame/figures';
 import { useKeys } from '../../frame/keys';
 import { useLoad } from '../../frame/load';
 import { now, range, refresh } from '../../frame/range';
@@ -181,7 +181,7 @@ function Result({ shown, second, traced, made, isLate, children }: ResultProps) 
           {text().series(count(all.length))}
           {lines.length > DRAWN && text().drawn(count(DRAWN))}
           {' · '}
-          {text().every(lines.length > 0 || isPerStep(query) ? shown.step : duration(histograms.step * 1e9))}
+          {text().every(lines.length > 0 || isPerStep(query) ? spelled(shown.step) : duration(histograms.step * 1e9))}
           {same.length > 0 && (
             <>
               {' '}
