@@ -79,6 +79,12 @@ mod suite_browser {
 
     #[test]
     #[ignore = "suite browser"]
+    fn what_is_shown_is_what_was_sent() {
+        check("faithful");
+    }
+
+    #[test]
+    #[ignore = "suite browser"]
     fn an_operator_finds_the_causes_of_three_incidents_by_clicks() {
         let dirs = [(); 3].map(|()| tempfile::tempdir().unwrap());
         let servers = dirs

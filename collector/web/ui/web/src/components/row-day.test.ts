@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { go } from '../frame/router';
 import { daysOf } from './row-day';
 
 test('a list shows days unless all its rows are of today in its zone', () => {
@@ -6,4 +7,9 @@ test('a list shows days unless all its rows are of today in its zone', () => {
   expect(daysOf([now - 2 * 36e5], 'UTC', now)).toBeUndefined();
   expect(daysOf([now - 2 * 36e5], 'Asia/Seoul', now)).toBeDefined();
   expect(daysOf([now - 365 * 864e5], 'UTC', now)).toBeDefined();
+});
+
+test('a list over three days shows days from its first row on', () => {
+  go('/ui/logs?since=3d');
+  expect(daysOf([Date.now()])).toBeDefined();
 });

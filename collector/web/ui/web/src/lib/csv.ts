@@ -7,11 +7,14 @@ const BYTE_ORDER_MARK = '\ufeff';
 /** Spreadsheets run texts that begin like a formula, and any sender can write one; `'` marks them as text, as in the server's exports. */
 const FORMULA = /^[=+@\t\r\n＝＋－＠-]/;
 const NUMBER = /^[+-]?\d+(?:\.\d+)?(?:e[+-]?\d+)?$/i;
+/** Spreadsheets round numbers to 15 digits, which makes two ids one, so longer ones are marked as text too. */
+const LONG_INTEGER = /^-?\d{16,}$/;
 
 function field(value: unknown): string {
   if (value === null || value === undefined) return '';
   const written = typeof value === 'string' ? value : JSON.stringify(value);
-  const text = FORMULA.test(written) && !NUMBER.test(written) ? `'${written}` : written;
+  const isMarked = LONG_INTEGER.test(written) || (FORMULA.test(written) && !NUMBER.test(written));
+  const text = isMarked ? `'${written}` : written;
   return /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }
 

@@ -8,7 +8,7 @@ import { HistogramGrid, type Cell } from '../../components/histogram-grid';
 import { countIn, edgesOf, together } from '../../lib/buckets';
 import { curveFigureOf, figureOf, isPerStep } from '../../lib/histogram-queries';
 import type { Line } from '../../lib/lines';
-import { chart, figuresOf, isApart, split, type Shown } from '../../lib/metric-chart';
+import { chart, farthest, figuresOf, isApart, split, type Shown } from '../../lib/metric-chart';
 import type { Overlay, Panel, Unit } from '../../lib/panels';
 import { LoadedPanel, type PanelProps } from './panel-load';
 import { text } from './texts';
@@ -95,30 +95,26 @@ function seriesOf(panel: Panel, results: Shown[], most: number): { series: Serie
     const { query = '', legend, dashed } = queries[index] ?? {};
     const { differing } = split(lines);
     const positions = new Map(own.map((time, position) => [time, position]));
-    const peaks = new Map(lines.map((line) => [line, figuresOf(line.values).most ?? -Infinity]));
-    const highest = new Set(lines.toSorted((a, b) => (peaks.get(b) ?? 0) - (peaks.get(a) ?? 0)).slice(0, most));
     // The order of the response is kept, so that a series keeps its colour.
-    return lines
-      .filter((line) => highest.has(line))
-      .map(({ labels, values }): Series => {
-        const named =
-          differing.length > 0 || legend
-            ? differing
-            : Object.keys(labels)
-                .filter((name) => name !== '__name__')
-                .slice(0, 2);
-        const own = named
-          .map((name) => labels[name])
-          .filter(Boolean)
-          .join(', ');
-        return {
-          labels,
-          values: times.map((time) => values[positions.get(time) ?? -1] ?? null),
-          name: [legend, own].filter(Boolean).join(' ') || (queries.length > 1 ? query : text().value),
-          query: index,
-          isDashed: Boolean(dashed),
-        };
-      });
+    return farthest(lines, most).map(({ labels, values }): Series => {
+      const named =
+        differing.length > 0 || legend
+          ? differing
+          : Object.keys(labels)
+              .filter((name) => name !== '__name__')
+              .slice(0, 2);
+      const own = named
+        .map((name) => labels[name])
+        .filter(Boolean)
+        .join(', ');
+      return {
+        labels,
+        values: times.map((time) => values[positions.get(time) ?? -1] ?? null),
+        name: [legend, own].filter(Boolean).join(' ') || (queries.length > 1 ? query : text().value),
+        query: index,
+        isDashed: Boolean(dashed),
+      };
+    });
   });
   return { series, left: results.reduce((sum, { lines }) => sum + lines.length, 0) - series.length };
 }
