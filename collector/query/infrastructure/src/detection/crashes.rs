@@ -3,7 +3,7 @@
 //! A crash-looping pod is in the phase `Running`, and its container may be ready between its crashes. So the restarts decide.
 
 use crate::inspection::Inspection;
-use crate::limits::MINUTE_MS;
+use crate::limits::{INSPECTED_MS_MAX, LEAD_MS, MINUTE_MS};
 use crate::measurement::Measurement;
 use crate::object::{Key, ObjectId};
 use crate::problem::{Certainty, LOOP_RESTARTS, Problem, ProblemKind};
@@ -55,8 +55,7 @@ pub(super) fn find(inspection: &Inspection<'_>) -> Result<Vec<Problem>, SeriesEr
             continue;
         }
         let placement = placements.get(pod).cloned().unwrap_or_else(|| inspection.place(suspect.key, suspect.counts));
-        let mut episodes: Vec<&[Rise]> =
-            suspect.rises.chunk_by(|earlier, later| later.time_ms - earlier.time_ms <= EPISODE_GAP_MS).collect();
+        let mut episodes: Vec<&[Rise]> = suspect.rises.chunk_by(are_one_episode).collect();
         if episodes.is_empty() {
             episodes.push(&[]);
         }
@@ -89,7 +88,40 @@ fn find_suspects<'i>(inspection: &'i Inspection<'_>) -> Result<Vec<Suspect<'i>>,
             suspects.push(Suspect { key, counts, rises, unready });
         }
     }
+    add_earlier_rises(inspection, &mut suspects)?;
     Ok(suspects)
+}
+
+/// Completes the episodes that began before the inspected time, so that their start and their count do not depend on the range.
+fn add_earlier_rises(inspection: &Inspection<'_>, suspects: &mut [Suspect<'_>]) -> Result<(), SeriesError> {
+    let time = inspection.time;
+    let longest = Stretch { first_ms: time.last_ms - INSPECTED_MS_MAX - LEAD_MS, ..time };
+    if longest.first_ms >= time.first_ms {
+        return Ok(());
+    }
+    let cut = suspects.iter().filter(|suspect| suspect.may_be_cut(time));
+    let pods = cut.map(|suspect| suspect.key.object.clone()).collect();
+    let longer = inspection.reader.read_of(Measurement::Restarts, longest, &pods)?;
+    for suspect in suspects {
+        let Some(counts) = longer.0.get(suspect.key) else { continue };
+        let rises = inspection.rises(suspect.key, counts);
+        let episodes = rises.chunk_by(are_one_episode);
+        let inspected = episodes.filter(|episode| episode.iter().any(|rise| rise.time_ms >= time.first_ms));
+        suspect.rises = inspected.flatten().copied().collect();
+    }
+    Ok(())
+}
+
+impl Suspect<'_> {
+    /// Whether its first episode may have restarts before this time.
+    fn may_be_cut(&self, time: Stretch) -> bool {
+        let has_restarted_before = self.counts.runs[0].value > 0.0;
+        has_restarted_before && self.rises.first().is_some_and(|rise| rise.time_ms - time.first_ms <= EPISODE_GAP_MS)
+    }
+}
+
+fn are_one_episode(earlier: &Rise, later: &Rise) -> bool {
+    later.time_ms - earlier.time_ms <= EPISODE_GAP_MS
 }
 
 /// Describes an episode of restarts. An empty one is that of a container whose restarts came before the inspected time.

@@ -54,6 +54,18 @@ fn a_loop_that_is_older_than_the_metrics_stays_a_fault_through_its_next_restart(
 }
 
 #[test]
+fn a_loop_counts_its_restarts_from_its_start_however_little_of_it_is_inspected() {
+    let recordings = record(6, 50, |cluster, second| {
+        *cluster.pod("cart") = Pod { restarts: second / 240 + 1, ended: "OOMKilled", ..cluster.pod("cart").clone() };
+    });
+    check(&recordings, 47 * 60, &["shop/cart: out of memory: app in cart-69896f56cb-xxxxb restarted 12 times"]);
+    for recording in &recordings {
+        let since = recording.inspect(47 * 60, |inspection, _| inspection.problems().unwrap()[0].since);
+        assert!((time(BEGINS)..=time(BEGINS + 120)).contains(&since), "{:?}", recording.recorder);
+    }
+}
+
+#[test]
 fn one_kill_at_the_memory_limit_is_a_fault_for_some_minutes_and_one_crash_is_none() {
     let recordings = record(2, 10, |cluster, _| {
         *cluster.pod("cart") = Pod { restarts: 1, ended: "OOMKilled", ..cluster.pod("cart").clone() };
