@@ -7,7 +7,7 @@ use crate::dashboard::{Dashboard, Panel};
 use crate::grafana;
 use crate::limits::APPLY_BODY_BYTES_MAX;
 use crate::responses::{AppliedDashboard, DashboardExport, DashboardList, ShownDashboard};
-use crate::store::{Author, DashboardStore, Overwrite};
+use crate::store::{Author, DashboardStore, Overwrite, PinTarget};
 use api_core::access::Access;
 use api_core::params::{Params, given, is_json};
 use api_core::query::QueryContext;
@@ -59,6 +59,9 @@ struct DashboardRemoval {
 struct PinRequest {
     /// The dashboard, which is created if it does not exist.
     name: String,
+    /// With `new`, a name that is taken is refused. With `existing`, no dashboard is created.
+    #[serde(default)]
+    target: PinTarget,
     panel: Panel,
     /// The time range of a new dashboard; `1h` by default.
     since: Option<String>,
@@ -199,7 +202,7 @@ async fn pin(
     access: Access,
     request: Request,
 ) -> Result<Json<ShownDashboard>, ApiError> {
-    let PinRequest { name, mut panel, since, environment } =
+    let PinRequest { name, target, mut panel, since, environment } =
         state.read_change(&access, Scope::Edit, request, "a panel to pin").await?;
     let empty = Dashboard::new(&name);
     let initial = Dashboard { since: since.unwrap_or_else(|| empty.since.clone()), environment, ..empty };
@@ -209,7 +212,7 @@ async fn pin(
         overlay.query = overlay.query.trim().to_owned();
     }
     let author = author(&state, &access);
-    let shown = state.change_on_disk(&access, move |_| store.pin(&author, &initial, &panel)).await?;
+    let shown = state.change_on_disk(&access, move |_| store.pin(&author, &initial, target, &panel)).await?;
     audit(&access, &name, "pinned");
     Ok(Json(shown))
 }

@@ -14,6 +14,8 @@ use crate::responses::{ApplyOutcome, DashboardList, DashboardSummary, ShownDashb
 use crate::validation::require_none;
 use basics::{ByteReader, Disk, ErrorClass, StateFormat, StateLayout, TenantName};
 use parking_lot::Mutex;
+use schemars::JsonSchema;
+use serde::Deserialize;
 use service::ApiError;
 use service::json::Time;
 use service::tenant_file::{self, Entry, ReadError, TenantEntries, TenantFile, put_text};
@@ -34,6 +36,17 @@ pub(crate) struct Author {
     /// Empty where callers have no credentials.
     pub(crate) name: String,
     pub(crate) time_ms: i64,
+}
+
+/// Which dashboard a panel may be pinned to.
+#[derive(Debug, Clone, Copy, Default, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[schemars(inline)]
+pub(crate) enum PinTarget {
+    #[default]
+    Any,
+    New,
+    Existing,
 }
 
 /// When a file may replace a different dashboard of its name.
@@ -146,11 +159,21 @@ impl DashboardStore {
 
     /// Appends a panel to the dashboard with the name of `initial`. If there is none, `initial` is saved with the panel.
     /// Blocks for the disk, like all changes.
-    pub(crate) fn pin(&self, author: &Author, initial: &Dashboard, panel: &Panel) -> Result<ShownDashboard, ApiError> {
+    pub(crate) fn pin(
+        &self,
+        author: &Author,
+        initial: &Dashboard,
+        target: PinTarget,
+        panel: &Panel,
+    ) -> Result<ShownDashboard, ApiError> {
         require_none(panel.violations())?;
         self.save(&author.tenant, |all| {
-            let existing = position(all, &initial.name).ok().map(|index| all.remove(index).dashboard);
-            let mut dashboard = existing.unwrap_or_else(|| initial.clone());
+            let mut dashboard = match (target, position(all, &initial.name)) {
+                (PinTarget::Any | PinTarget::Existing, Ok(index)) => all.remove(index).dashboard,
+                (PinTarget::Existing, Err(missing)) => return Err(missing),
+                // Saving refuses a second dashboard of one name.
+                (PinTarget::Any, Err(_)) | (PinTarget::New, _) => initial.clone(),
+            };
             dashboard.panels.push(panel.clone());
             Ok(SavedDashboard::new(dashboard, author))
         })

@@ -21,7 +21,7 @@ fn author(tenant: &str) -> Author {
 
 fn pin(store: &DashboardStore, name: &str, title: &str) -> Result<ShownDashboard, ApiError> {
     let panel = Panel { title: title.to_owned(), ..checkout().panels.remove(1) };
-    store.pin(&author("shop"), &Dashboard::new(name), &panel)
+    store.pin(&author("shop"), &Dashboard::new(name), PinTarget::Any, &panel)
 }
 
 fn titles(shown: &ShownDashboard) -> Vec<&str> {
@@ -80,6 +80,17 @@ fn a_change_to_an_outdated_copy_or_an_invalid_change_alters_nothing() {
         assert_eq!(code(store.change(&shop, "Ours", &current, change)), "invalid");
     }
     assert_eq!(store.find(&shop.tenant, "Ours").unwrap().revision, current);
+}
+
+#[test]
+fn a_panel_is_pinned_only_to_the_kind_of_dashboard_that_was_meant() {
+    let store = open(&disk());
+    let panel = checkout().panels.remove(1);
+    let pin_to = |target| store.pin(&author("shop"), &Dashboard::new("Ours"), target, &panel);
+    assert_eq!(code(pin_to(PinTarget::Existing)), "not_found");
+    pin_to(PinTarget::New).unwrap();
+    assert!(pin_to(PinTarget::New).unwrap_err().into_parts().1.contains("already exists"));
+    assert_eq!(pin_to(PinTarget::Existing).unwrap().dashboard.panels.len(), 2);
 }
 
 #[test]
