@@ -94,8 +94,7 @@ impl Slos {
         self.file.change(tenant, |all| {
             if let Some(old) = all.iter_mut().find(|old| old.slo.name() == name) {
                 if !may_replace {
-                    let message = format!("an SLO named {name:?} already exists; change it, or choose another name");
-                    return Err(ApiError::parameter("name", message));
+                    return Err(name_taken(name));
                 }
                 *old = new.clone();
                 return Ok(());
@@ -105,6 +104,22 @@ impl Slos {
                 return Err(ApiError::new(ErrorClass::TooLarge, message));
             }
             all.push(new.clone());
+            Ok(())
+        })
+    }
+
+    /// Replaces a saved SLO with one that may have another name. Blocks for the disk.
+    pub fn replace(&self, tenant: &TenantName, old_name: &str, new: &SavedSlo) -> Result<(), ApiError> {
+        let name = new.slo.name();
+        if self.is_configured(tenant, name) {
+            return Err(configured_error(name));
+        }
+        self.file.change(tenant, |all| {
+            let index = all.iter().position(|old| old.slo.name() == old_name).ok_or_else(|| slo_not_found(old_name))?;
+            if name != old_name && all.iter().any(|other| other.slo.name() == name) {
+                return Err(name_taken(name));
+            }
+            all[index] = new.clone();
             Ok(())
         })
     }
@@ -142,6 +157,10 @@ impl Slos {
 /// The error for a name that no SLO has.
 pub fn slo_not_found(name: &str) -> ApiError {
     ApiError::new(ErrorClass::NotFound, format!("there is no SLO named {name:?}"))
+}
+
+fn name_taken(name: &str) -> ApiError {
+    ApiError::parameter("name", format!("an SLO named {name:?} already exists; change it, or choose another name"))
 }
 
 fn configured_error(name: &str) -> ApiError {

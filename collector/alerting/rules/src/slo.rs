@@ -103,6 +103,11 @@ impl Slo {
         &self.name
     }
 
+    /// Whether its name is the one that is derived from its indicator.
+    pub fn has_default_name(&self) -> bool {
+        self.name == default_name(&self.indicator)
+    }
+
     /// Which requests count, and which of them are bad.
     pub fn indicator(&self) -> &Indicator {
         &self.indicator

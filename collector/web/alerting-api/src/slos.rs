@@ -58,6 +58,8 @@ struct NewSlo {
     /// Replaces a saved SLO of the same name.
     #[serde(default)]
     replace: bool,
+    /// The name of a saved SLO that this one takes the place of, even under another name.
+    instead_of: Option<String>,
 }
 
 pub(crate) fn declare<S: Clone + Send + Sync + 'static>(routes: &mut Routes<S>)
@@ -170,12 +172,18 @@ async fn add(
 ) -> Result<Json<SloName>, ApiError> {
     let new: NewSlo = state.read_change(&access, Scope::Alerts, request, "an SLO").await?;
     let may_replace = new.replace;
+    let instead_of = new.instead_of.clone();
     let slo = new.checked().map_err(|error| ApiError::parameter(error.field(), error.to_string()))?;
     let name = slo.name().to_owned();
     let objective = slo.objective();
     let by = access.known_name().unwrap_or_default().to_owned();
     let saved = SavedSlo { slo, by, saved_ms: state.clock.now().as_millis() };
-    state.change_on_disk(&access, move |tenant| book.slos.add(tenant, &saved, may_replace)).await?;
+    state
+        .change_on_disk(&access, move |tenant| match instead_of {
+            Some(old_name) => book.slos.replace(tenant, &old_name, &saved),
+            None => book.slos.add(tenant, &saved, may_replace),
+        })
+        .await?;
     tracing::info!(target: AUDIT_TARGET, tenant = %access.tenant(), caller = access.name(), name, objective, "SLO saved");
     Ok(Json(SloName { name }))
 }

@@ -24,6 +24,9 @@ pub struct SloList {
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct SloStatus {
     pub name: String,
+    /// Whether the name is the one that is derived from the other fields.
+    #[serde(default)]
+    pub has_default_name: bool,
     pub service: String,
     /// `null` for all routes.
     pub route: Option<String>,
@@ -70,7 +73,7 @@ pub struct SloBudget {
     pub achieved: f64,
     /// The share of the budget that is left, in percent. It is negative once the objective is missed.
     pub remaining: f64,
-    /// The start of the first hour with requests.
+    /// The start of the first minute with requests.
     pub since: Time,
     /// Whether the requests begin more than a day after the start of the 30 days.
     pub is_partial: bool,

@@ -38,6 +38,19 @@ fn a_saved_slo_survives_a_restart_and_belongs_to_its_tenant() {
 }
 
 #[test]
+fn a_changed_slo_may_take_a_name_that_is_free() {
+    let slos = open(&disk());
+    let tenant = TenantName::default_tenant();
+    for name in ["pay", "cart"] {
+        slos.add(&tenant, &saved(name, 99.0), false).unwrap();
+    }
+    assert!(message(slos.replace(&tenant, "pay", &saved("cart", 99.9))).contains("already exists"));
+    assert!(message(slos.replace(&tenant, "gone", &saved("gone", 99.9))).contains("there is no SLO"));
+    slos.replace(&tenant, "pay", &saved("pay-latency", 99.9)).unwrap();
+    assert_eq!(slos.for_tenant(&tenant).saved.unwrap(), [saved("pay-latency", 99.9), saved("cart", 99.0)]);
+}
+
+#[test]
 fn a_configured_slo_hides_a_saved_one_and_cannot_be_changed() {
     let slos = open(&disk());
     let tenant = TenantName::default_tenant();

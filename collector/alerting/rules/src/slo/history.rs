@@ -16,7 +16,8 @@ use promql::{Engine, PromqlError, Query, Steps, Value};
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-const HOUR_MS: i64 = 3_600_000;
+const MINUTE_MS: i64 = 60_000;
+const HOUR_MS: i64 = 60 * MINUTE_MS;
 /// Hours that one query reads, which bounds its time and memory.
 const QUERY_HOURS_MAX: i64 = 24;
 /// The shortest life of a count. The span metrics get a sample every 15 seconds.
@@ -44,6 +45,8 @@ pub struct RequestHistory {
 struct CountedHour {
     counts: Counts,
     expires_ms: i64,
+    /// The start of its first minute with requests. It is looked up only for the first hour that has any.
+    first_ms: Option<i64>,
 }
 
 /// The state of an SLO over its period. Every request has the same weight.
@@ -53,7 +56,7 @@ pub struct ErrorBudget {
     pub counts: Counts,
     /// The bad requests that the objective allows among them.
     pub allowed: f64,
-    /// The start of the first hour with requests, in milliseconds since 1970.
+    /// The start of the first minute with requests, in milliseconds since 1970.
     pub since_ms: i64,
 }
 
@@ -79,12 +82,26 @@ impl RequestHistory {
                 let age_ms = now_ms - (hour + 1) * HOUR_MS;
                 let lifetime_max_ms = if counts.requests > 0.0 { HOUR_MS } else { EMPTY_LIFETIME_MS };
                 let expires_ms = now_ms + (age_ms / 10).clamp(LIFETIME_MIN_MS, lifetime_max_ms);
-                self.hours.insert(hour, CountedHour { counts, expires_ms });
+                self.hours.insert(hour, CountedHour { counts, expires_ms, first_ms: None });
             }
             if !has_time() {
                 break;
             }
         }
+        if self.is_complete(now_ms) {
+            self.find_first_minute(indicator, engine)?;
+        }
+        Ok(())
+    }
+
+    fn find_first_minute(&mut self, indicator: &Indicator, engine: &Engine<'_>) -> Result<(), PromqlError> {
+        let first = self.hours.iter_mut().find(|(_, counted)| counted.counts.requests > 0.0);
+        let Some((hour, counted)) = first.filter(|(_, counted)| counted.first_ms.is_none()) else { return Ok(()) };
+        let start_ms = hour * HOUR_MS;
+        let steps = Steps { first_ms: start_ms + MINUTE_MS, last_ms: start_ms + HOUR_MS, step_ms: MINUTE_MS };
+        let requests = values(engine, &indicator.request_count("1m"), steps)?;
+        let minute = (0..).zip(requests).find(|(_, count)| *count > 0.0).map_or(0, |(minute, _)| minute);
+        counted.first_ms = Some(start_ms + minute * MINUTE_MS);
         Ok(())
     }
 
@@ -121,7 +138,7 @@ impl RequestHistory {
 
     /// The error budget of an SLO with this indicator; `None` without requests.
     pub fn error_budget(&self, slo: &Slo) -> Option<ErrorBudget> {
-        let (first_end_ms, _) = self.hours().next()?;
+        let (hour, first) = self.hours.iter().find(|(_, counted)| counted.counts.requests > 0.0)?;
         let mut total = Counts::default();
         for (_, counts) in self.hours() {
             total.requests += counts.requests;
@@ -130,7 +147,7 @@ impl RequestHistory {
         Some(ErrorBudget {
             counts: total,
             allowed: total.requests * slo.error_budget(),
-            since_ms: first_end_ms - HOUR_MS,
+            since_ms: first.first_ms.unwrap_or(hour * HOUR_MS),
         })
     }
 }

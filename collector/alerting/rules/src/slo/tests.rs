@@ -87,6 +87,14 @@ fn ratios_and_alerts_are_those_that_the_requests_imply() {
 }
 
 #[test]
+fn a_budget_begins_with_the_first_minute_that_has_requests() {
+    let store = TestStore::new(MINUTE_MS);
+    load_counter(&store, "status_code=STATUS_CODE_UNSET", 50 * MINUTE_MS, 20, 10.0);
+    let since_ms = budget(&slo(None), &store, 97 * MINUTE_MS).unwrap().since_ms;
+    assert_eq!(since_ms, 50 * MINUTE_MS + STEP_MS - MINUTE_MS);
+}
+
+#[test]
 fn a_service_without_failures_has_its_whole_budget_and_one_without_requests_has_none() {
     let store = TestStore::new(MINUTE_MS);
     load_counter(&store, "status_code=STATUS_CODE_UNSET", 0, 30, 10.0);
@@ -143,7 +151,7 @@ fn the_budget_counts_each_stored_request_of_30_days_once() {
     load_counter(&store, "status_code=STATUS_CODE_OK", 31 * day_ms - 3 * HOUR_MS + MINUTE_MS, 75, 1_333.0);
     let budget = budget(&slo(None), &store, 31 * day_ms).unwrap();
     assert_eq!(budget.counts, Counts { requests: 100_000.0, bad: 25.0 });
-    assert_eq!(budget.since_ms, 3 * day_ms - HOUR_MS);
+    assert_eq!(budget.since_ms, 3 * day_ms - 6 * MINUTE_MS);
     assert_close(Some(budget.remaining()), 0.75, "remaining");
 }
 

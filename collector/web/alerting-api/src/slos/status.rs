@@ -102,6 +102,7 @@ impl Reader<'_> {
         let indicator = slo.indicator();
         let mut status = SloStatus {
             name: slo.name().to_owned(),
+            has_default_name: slo.has_default_name(),
             service: indicator.service.clone(),
             route: Some(indicator.route.clone()).filter(|route| !route.is_empty()),
             environment: Some(indicator.environment.clone()).filter(|name| !name.is_empty()),
