@@ -15,7 +15,7 @@ use crate::limits::{
     INCIDENTS_BYTES_MAX, NOTE_CHARS_MAX,
 };
 use basics::{ByteReader, Clock, Disk, ErrorClass, StateFormat, StateLayout, TenantName, Timestamp};
-use findings::TrackedIncident;
+use findings::{OPEN_INCIDENTS_MAX, TrackedIncident};
 use model::CollectorId;
 use parking_lot::Mutex;
 use service::ApiError;
@@ -130,12 +130,11 @@ impl Incidents {
     pub(crate) fn stored(&self, tenant: &TenantName) -> Arc<Vec<StoredIncident>> {
         let saved = self.tracked.for_tenant(tenant).unwrap_or_default();
         let Some(mut unsaved) = self.unsaved.lock().get(tenant).cloned() else { return saved };
-        // A person may have closed an incident as soon as saving worked again, before the watcher has caught up.
-        for closed in saved.iter().filter(|stored| stored.incident.is_dismissed) {
-            let is_same = |stored: &StoredIncident| stored.incident.id == closed.incident.id;
-            let is_open = |stored: &StoredIncident| stored.incident.closed.is_none();
-            if let Some(index) = unsaved.iter().position(|stored| is_same(stored) && is_open(stored)) {
-                Arc::make_mut(&mut unsaved)[index] = closed.clone();
+        // A person may have closed or reopened an incident as soon as saving worked again, before the watcher has caught up.
+        for changed in saved.iter() {
+            let is_outdated = |stored: &StoredIncident| is_changed_by_hand(&stored.incident, &changed.incident);
+            if let Some(index) = unsaved.iter().position(is_outdated) {
+                Arc::make_mut(&mut unsaved)[index] = changed.clone();
             }
         }
         unsaved
@@ -171,22 +170,46 @@ impl Incidents {
         self.tracked.all().err().into_iter().chain(self.history.all().err()).collect()
     }
 
-    /// Closes an open incident for good.
+    /// Closes an open incident without a recovery.
     pub fn dismiss(&self, tenant: &TenantName, id: &str, author: &Author) -> Result<(), ApiError> {
         self.tracked.change(tenant, |all| {
             let open = all.iter_mut().find(|stored| stored.incident.id == id && stored.incident.closed.is_none());
             open.map(|stored| stored.incident.dismiss(author.now)).ok_or_else(not_open)
         })?;
+        self.sign(tenant, id, EventKind::Closed, author);
+        Ok(())
+    }
+
+    /// Opens an incident again that was closed without a recovery. It then stays open until its recovery is seen.
+    pub fn reopen(&self, tenant: &TenantName, id: &str, author: &Author) -> Result<(), ApiError> {
+        let record = self.records(tenant, author.now).into_iter().rfind(|record| record.incident.id == id);
+        let recorded = record.ok_or_else(not_found)?.incident;
+        self.tracked.change(tenant, |all| {
+            // One that was closed days ago is only in the history. The watcher becomes its sender at the next check.
+            let mut stored = match all.iter().position(|stored| stored.incident.id == id) {
+                Some(index) => all.remove(index),
+                None => StoredIncident { incident: (*recorded).clone(), sender: CollectorId(0), renewed: author.now },
+            };
+            check_reopening(&stored.incident, all)?;
+            stored.incident.reopen(author.now);
+            all.push(stored);
+            Ok(())
+        })?;
+        self.sign(tenant, id, EventKind::Reopened, author);
+        Ok(())
+    }
+
+    /// Names the author of the latest event of a kind.
+    fn sign(&self, tenant: &TenantName, id: &str, kind: EventKind, author: &Author) {
         let signed = self.change_record(tenant, id, author.now, |record| {
-            if let Some(event) = record.events.iter_mut().rfind(|event| event.kind == EventKind::Closed) {
+            if let Some(event) = record.events.iter_mut().rfind(|event| event.kind == kind) {
                 event.by.clone_from(&author.name);
             }
             Ok(())
         });
         if let Err(error) = signed {
-            tracing::warn!(%tenant, ?error, "an incident was closed, but its timeline lacks the author");
+            tracing::warn!(%tenant, ?error, "an incident was changed, but its timeline lacks the author");
         }
-        Ok(())
     }
 
     /// Notes that a person has taken an open incident on. That ends the reminders of it, until it gets worse.
@@ -233,7 +256,7 @@ impl Incidents {
         })
     }
 
-    /// Deletes an ended incident with its texts and its notes. If its trouble goes on, it is found anew.
+    /// Deletes an ended incident with its texts, its notes and its earlier occurrences. If its trouble goes on, it is found anew.
     /// Fails during the first two minutes after its end.
     pub fn delete(&self, tenant: &TenantName, id: &str, now: Timestamp) -> Result<(), ApiError> {
         let record = self.records(tenant, now).into_iter().rfind(|record| record.incident.id == id);
@@ -252,7 +275,7 @@ impl Incidents {
             Ok(())
         })?;
         self.history.change(tenant, |records| {
-            records.retain(|record| record.incident.id != id);
+            records.retain(|record| record.incident.id != id && !record.is_earlier_occurrence_of(id));
             Ok(())
         })
     }
@@ -294,9 +317,8 @@ impl Incidents {
         alter: impl Fn(&mut IncidentRecord) -> Result<(), ApiError>,
     ) -> Result<(), ApiError> {
         self.change_history(tenant, now, |records| {
-            let message = "no incident has this id; `outrigger incident list` shows the ids";
             let record = records.iter_mut().find(|record| record.incident.id == id);
-            alter(record.ok_or_else(|| ApiError::new(ErrorClass::NotFound, message))?)
+            alter(record.ok_or_else(not_found)?)
         })
     }
 
@@ -316,8 +338,36 @@ impl Incidents {
     }
 }
 
+/// Whether `saved` is `unsaved` after a person has closed or reopened it.
+fn is_changed_by_hand(unsaved: &TrackedIncident, saved: &TrackedIncident) -> bool {
+    let is_closed = saved.is_dismissed && unsaved.closed.is_none();
+    let is_reopened = saved.closed.is_none() && saved.opened > unsaved.opened;
+    unsaved.id == saved.id && (is_closed || is_reopened)
+}
+
+/// Checks that an incident can be opened again beside the others.
+fn check_reopening(incident: &TrackedIncident, others: &[StoredIncident]) -> Result<(), ApiError> {
+    let open = || others.iter().map(|stored| &stored.incident).filter(|other| other.closed.is_none());
+    let message = if incident.closed.is_none() {
+        "this incident is already open".to_owned()
+    } else if !incident.is_dismissed {
+        "this incident has recovered; it opens again by itself if the problem returns".to_owned()
+    } else if let Some(other) = open().find(|other| other.has_cause_of(incident)) {
+        format!("the same problem is already open as the incident {}", other.id)
+    } else if open().count() >= OPEN_INCIDENTS_MAX {
+        format!("a tenant can have at most {OPEN_INCIDENTS_MAX} open incidents; close one first")
+    } else {
+        return Ok(());
+    };
+    Err(ApiError::parameter("id", message))
+}
+
+fn not_found() -> ApiError {
+    ApiError::new(ErrorClass::NotFound, "no incident has this id; it may have been deleted")
+}
+
 fn not_open() -> ApiError {
-    ApiError::new(ErrorClass::NotFound, "no open incident has this id; `outrigger incident list` shows the open ones")
+    ApiError::new(ErrorClass::NotFound, "no open incident has this id; it may have ended meanwhile")
 }
 
 #[cfg(test)]

@@ -316,6 +316,23 @@ impl TrackedIncident {
         self.close(now);
     }
 
+    /// Undoes [`TrackedIncident::dismiss`]. The findings that were ongoing then are awaited again, and receivers get a new alert.
+    pub fn reopen(&mut self, now: Timestamp) {
+        let closed = self.closed.take();
+        self.is_dismissed = false;
+        self.opened = now;
+        self.earlier_notices.clear();
+        for finding in &mut self.findings {
+            finding.state().2.take_if(|until| Some(*until) == closed);
+        }
+    }
+
+    /// Whether it follows the trouble that caused another incident.
+    pub fn has_cause_of(&self, other: &TrackedIncident) -> bool {
+        let Some(cause) = other.findings.first() else { return false };
+        self.environment == other.environment && self.followed().any(|finding| finding.is_same_as(cause))
+    }
+
     fn close(&mut self, now: Timestamp) {
         self.closed = Some(now);
         for finding in &mut self.findings {

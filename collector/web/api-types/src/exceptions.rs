@@ -22,6 +22,9 @@ pub struct Exceptions {
     /// Why no group has a decision, if their file is unreadable.
     #[serde(default)]
     pub problem: Option<String>,
+    /// The name under which the caller's decisions are saved; `null` if it has no credentials.
+    #[serde(default)]
+    pub caller: Option<String>,
     /// Whether the caller has the scope `alerts`, which a decision needs.
     #[serde(default)]
     pub may_change: bool,

@@ -25,7 +25,8 @@ pub struct IncidentList<R = Value> {
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct TrackedIncident<R = Value> {
-    /// The label `incident` of its alert. An incident that comes back within 30 minutes keeps its id.
+    /// The label `incident` of its alert. An incident that comes back within 30 minutes keeps its id. Each earlier
+    /// occurrence is listed too, with `~` and a number after that id.
     pub id: String,
     /// An `acknowledged` incident is open too. A `resolved` one has recovered, and a `closed` one was ended without that.
     #[schemars(extend("enum" = ["open", "acknowledged", "resolved", "closed"]))]

@@ -70,6 +70,7 @@ impl StateFilter {
 #[derive(Debug, Clone)]
 struct Listing {
     params: ExceptionsParams,
+    caller: Option<String>,
     may_change: bool,
 }
 
@@ -150,7 +151,11 @@ async fn list(
     params: Params<ExceptionsParams>,
 ) -> Result<BufferedResponse, ApiError> {
     let tenant = access.tenant().clone();
-    let request = Listing { params: given(params)?, may_change: access.allows(Scope::Alerts) };
+    let request = Listing {
+        params: given(params)?,
+        caller: access.known_name().map(str::to_owned),
+        may_change: access.allows(Scope::Alerts),
+    };
     state
         .run_query(&access, "exceptions", request, move |ctx, request| {
             respond(ctx, &Decisions::new(book.exceptions.for_tenant(&tenant), ctx.state.clock.now()), request)
@@ -173,7 +178,7 @@ fn is_sought(group: &insights::ExceptionGroup, params: &ExceptionsParams) -> boo
 }
 
 fn respond(ctx: &QueryContext<'_>, decisions: &Decisions, listing: Listing) -> Result<BufferedResponse, ApiError> {
-    let Listing { params, may_change } = listing;
+    let Listing { params, caller, may_change } = listing;
     let present = ctx.state.present(params.time.tz.as_deref())?;
     let range = closed(params.time.range(present)?, params.time.end.is_some(), present.now);
     let limit = number("limit", params.limit.as_deref(), 1..=GROUPS_MAX, GROUPS_DEFAULT)?;
@@ -210,6 +215,7 @@ fn respond(ctx: &QueryContext<'_>, decisions: &Decisions, listing: Listing) -> R
         counts,
         absent: decisions.absent(&found.groups, &params),
         problem: decisions.problem.clone(),
+        caller,
         may_change,
         trend_start: Time::new(trend_start),
         interval_ms: interval.as_secs_f64() * 1000.0,

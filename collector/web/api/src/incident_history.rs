@@ -1,4 +1,4 @@
-//! `/api/v1/incidents`: lists the tracked incidents and their history, and acknowledges, closes and annotates them.
+//! `/api/v1/incidents`: lists the tracked incidents and their history, and acknowledges, closes, reopens and annotates them.
 //!
 //! Always true: the list reads no telemetry, so it is quick while findings are slow, and complete after the spans have expired.
 
@@ -104,6 +104,14 @@ where
         );
     routes.add(as_change(operation.body::<IncidentChange>()), |state, book, access, request| {
         change(state, book, access, request, "closed", Incidents::dismiss)
+    });
+
+    let operation =
+        Operation::post("/api/v1/incidents/reopen", "Reopens an incident that was closed without a recovery")
+            .named("analysis", "reopen_incident")
+            .description("Receivers are notified again, and the incident stays open until its recovery is seen.");
+    routes.add(as_change(operation.body::<IncidentChange>()), |state, book, access, request| {
+        change(state, book, access, request, "reopened", Incidents::reopen)
     });
 
     let operation = Operation::post("/api/v1/incidents/note", "Adds a note to an incident, open or ended")

@@ -137,9 +137,8 @@ fn details(ctx: &QueryContext<'_>, params: DetailsParams) -> Result<BufferedResp
         Target::Host { .. } | Target::Workload { .. } | Target::Pod { .. } | Target::Service(_) => None,
     };
     if let Some((noun, name)) = unknown {
-        let message = format!(
-            "no metrics of the {noun} {name:?} in this time range; `outrigger infrastructure` lists what is known"
-        );
+        let message =
+            format!("no metrics of the {noun} {name:?} in this time range; check its name, or choose another range");
         return Err(ApiError::new(ErrorClass::NotFound, message));
     }
     check_unambiguous(target, &details)?;

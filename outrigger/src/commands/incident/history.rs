@@ -1,4 +1,4 @@
-//! `outrigger incident list`, `ack`, `silence`, `note`, `close` and `delete`: the tracked incidents of a running collector.
+//! `outrigger incident list`, `ack`, `silence`, `note`, `close`, `reopen` and `delete`: the tracked incidents of a running collector.
 
 use super::detected;
 use crate::client::api::{ApiClient, decode};
@@ -54,6 +54,8 @@ pub(crate) enum HistoryCommand {
     },
     /// Close an open incident, because its change is intended
     Close(Target),
+    /// Reopen an incident that was closed without a recovery
+    Reopen(Target),
     /// Delete an ended incident from the history, with its messages and notes
     Delete {
         /// ID of the incident, as printed by `outrigger incident list`
@@ -110,7 +112,7 @@ impl Target {
         }
     }
 
-    /// Replaces the failure of a change if the incident is one that the list shows, but that was never opened.
+    /// Says where to find the ids, or that the incident is one that the list shows, but that was never opened.
     async fn explained(&self, failure: Failure) -> Failure {
         if !failure.message.contains("incident has this id") {
             return failure;
@@ -118,7 +120,8 @@ impl Target {
         let found = detected::find_by_id(&self.connection.resolve(), &TimesArgs::default(), &self.id).await;
         let tracked = get(&self.connection.resolve(), PATH, &[("id", self.id.clone())], "").await;
         if !matches!(found, Ok(Some(_))) || !tracked.is_ok_and(|list| list["total"] == 0) {
-            return failure;
+            let message = format!("{}. `{}` shows the ids", failure.message, FollowUp::new("incident list"));
+            return Failure { message, ..failure };
         }
         Failure::usage("this incident was found by a search and never opened, so it cannot be changed".to_owned())
     }
@@ -139,6 +142,7 @@ pub(super) async fn run(command: HistoryCommand) -> Result<(), Failure> {
         HistoryCommand::Ack { target, undo: false } => target.change("acknowledge", "acknowledged").await,
         HistoryCommand::Ack { target, undo: true } => target.change("unacknowledge", "unacknowledged").await,
         HistoryCommand::Close(target) => target.change("close", "closed").await,
+        HistoryCommand::Reopen(target) => target.change("reopen", "reopened").await,
         HistoryCommand::Delete { id, connection } => {
             let client = ApiClient::from_connection(&connection.resolve(), &format!("{PATH}/delete"))?;
             client.post(&json!({ "id": id }), "").await?;
@@ -156,8 +160,7 @@ async fn silence(target: &Target, duration: &str, reason: &str) -> Result<(), Fa
     // A silence with a misspelt id would be accepted, and mute nothing.
     let found = get(&target.connection.resolve(), PATH, &[("id", target.id.clone())], "").await?;
     if decode::<IncidentList>(&found)?.open == 0 {
-        let list = FollowUp::new("incident list");
-        let failure = Failure::usage(format!("no open incident has this id; `{list}` shows the open ones"));
+        let failure = Failure::usage("no open incident has this id".to_owned());
         return Err(target.explained(failure).await);
     }
     let matchers = json!([{ "name": "alertname", "value": "Incident" }, { "name": "incident", "value": target.id }]);

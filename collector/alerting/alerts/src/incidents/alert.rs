@@ -81,9 +81,8 @@ pub(crate) fn build_alert(incident: &TrackedIncident, labels: LabelSet, context:
     }
     alert.annotations.push(("description".to_owned(), description(incident, locale)));
     alert.annotations.push(("summary".to_owned(), summary(incident, locale.language)));
-    // The page of failures or delays has the impact and the traces, and lists the cause.
-    let linked = incident.findings.iter().find(|finding| finding.has_traces()).or(incident.leading_finding());
-    alert.link = match linked {
+    // The page has the headline of the summary, and lists the other findings.
+    alert.link = match incident.leading_finding() {
         Some(finding) if !base_url.is_empty() => {
             Some(format!("{base_url}{}", finding_path(finding, incident.environment.as_ref())))
         }

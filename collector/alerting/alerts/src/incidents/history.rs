@@ -3,14 +3,14 @@
 //!
 //! Always true:
 //! - the tracked incidents alone say what is open. A record follows its incident, so a missed write is made up by the next;
-//! - an incident that comes back keeps its record;
+//! - an incident that comes back keeps its record, and the occurrence that had ended gets one of its own;
 //! - an acknowledgement ends when the incident gets worse or comes back.
 //!
 //! Start at [`follow`].
 
 use crate::limits::{HISTORY_BYTES_MAX, HISTORY_EVENTS_MAX, HISTORY_KEPT};
 use basics::{ByteReader, StateFormat, StateLayout, Timestamp};
-use findings::TrackedIncident;
+use findings::{Finding, TrackedIncident};
 use service::tenant_file::{Entry, put_text};
 use std::cmp::Ordering;
 use std::sync::Arc;
@@ -18,6 +18,9 @@ use std::time::Duration;
 
 /// A younger incident may only be missing from the copy of the tracked incidents that this collector has.
 const COPY_LAG_MAX: Duration = Duration::from_secs(5 * 60);
+
+/// Separates the id of an incident from the second at which an earlier occurrence was opened: `pay-17~1800000060`.
+const OCCURRENCE_SEPARATOR: char = '~';
 
 /// An incident and its timeline.
 #[derive(Debug, Clone, PartialEq)]
@@ -46,7 +49,7 @@ pub struct IncidentEvent {
 pub enum EventKind {
     /// It was opened.
     Opened,
-    /// It came back soon after it had ended.
+    /// It came back soon after it had ended, or a person opened it again.
     Reopened,
     /// It was sent again, because it got worse or got another suspect.
     Escalated,
@@ -115,6 +118,26 @@ impl IncidentRecord {
         }
     }
 
+    /// Whether it is an occurrence of this incident that ended before the incident came back.
+    pub(super) fn is_earlier_occurrence_of(&self, id: &str) -> bool {
+        let parts = self.incident.id.rsplit_once(OCCURRENCE_SEPARATOR);
+        parts.is_some_and(|(own, second)| own == id && second.parse::<i64>().is_ok())
+    }
+
+    /// A record of the occurrence that has ended, if `incident` is a later one. Notes stay with the incident.
+    fn ended_occurrence(&self, incident: &TrackedIncident) -> Option<IncidentRecord> {
+        let known = &*self.incident;
+        let cause_ended = known.findings.first().and_then(Finding::until).or(known.closed)?;
+        // A fault that was closed by hand and has gone on is still the same occurrence.
+        if known.closed.is_none() || known.opened == incident.opened || incident.since() < cause_ended {
+            return None;
+        }
+        let id = format!("{}{OCCURRENCE_SEPARATOR}{}", known.id, known.opened.as_millis() / 1_000);
+        let events = self.events.iter().filter(|event| event.time >= known.opened && event.kind != EventKind::Note);
+        let ended = TrackedIncident { id, ..known.clone() };
+        Some(IncidentRecord { incident: Arc::new(ended), events: events.cloned().collect() })
+    }
+
     /// Compares how far the incident had got when the record last followed it with this state of it.
     fn cmp_progress(&self, incident: &TrackedIncident) -> Ordering {
         let progress = |state: &TrackedIncident| (state.opened, state.closed.is_some(), state.earlier_notices.len());
@@ -168,7 +191,11 @@ pub(super) fn follow(records: &mut Vec<IncidentRecord>, tracked: &[TrackedIncide
     for incident in tracked {
         match records.iter_mut().rev().find(|record| record.incident.id == incident.id) {
             Some(record) if record.cmp_progress(incident).is_gt() => {}
-            Some(record) => record.follow(incident, now),
+            Some(record) => {
+                let ended = record.ended_occurrence(incident);
+                record.follow(incident, now);
+                records.extend(ended);
+            }
             None => records.push(IncidentRecord::new(incident, now)),
         }
     }

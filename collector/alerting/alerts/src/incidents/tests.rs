@@ -87,7 +87,9 @@ fn watch(incidents: &Incidents, tracked: &[TrackedIncident], at: i64) {
 
 /// The timeline of the only incident, as `minute kind by text`.
 fn timeline(incidents: &Incidents, at: i64) -> Vec<String> {
-    let [record] = &incidents.records(&tenant(), minute(at))[..] else { panic!("expected one incident") };
+    let mut records = incidents.records(&tenant(), minute(at));
+    records.retain(|record| !record.is_earlier_occurrence_of("pay-1"));
+    let [record] = &records[..] else { panic!("expected one incident") };
     let line = |event: &IncidentEvent| {
         let minutes = event.time.since(minute(0)).as_secs() / 60;
         let words = format!("{minutes} {} {} {}", event.kind.name(), event.by, event.text);
@@ -126,6 +128,60 @@ fn a_timeline_survives_restarts_a_return_and_the_end_of_tracking() {
         "3001 note rolled back",
     ];
     assert_eq!(timeline(&open(&disk), 4_000), want);
+}
+
+#[test]
+fn an_outage_that_returns_leaves_both_occurrences_in_the_history() {
+    let disk = disk();
+    let incidents = open(&disk);
+    watch(&incidents, &[incident("pay-1", 1)], 1);
+    watch(&incidents, &[resolved(incident("pay-1", 1), 5)], 5);
+    let returned = TrackedIncident { recurrences: 1, ..incident("pay-1", 7) };
+    watch(&incidents, std::slice::from_ref(&returned), 7);
+    watch(&incidents, &[resolved(returned, 12)], 12);
+    let records = open(&disk).records(&tenant(), minute(20));
+    let rows: Vec<_> =
+        records.iter().map(|record| (&*record.incident.id, record.incident.since(), record.incident.until())).collect();
+    assert_eq!(rows, [("pay-1~1800000060", minute(0), Some(minute(5))), ("pay-1", minute(6), Some(minute(12)))]);
+    let kinds: Vec<_> = records[0].events.iter().map(|event| event.kind).collect();
+    assert_eq!(kinds, [EventKind::Opened, EventKind::Resolved]);
+    incidents.delete(&tenant(), "pay-1", minute(20)).unwrap();
+    assert_eq!(incidents.records(&tenant(), minute(20)), []);
+}
+
+#[test]
+fn an_incident_that_was_closed_by_hand_is_reopened_even_days_later() {
+    for is_still_tracked in [true, false] {
+        let incidents = open(&disk());
+        watch(&incidents, &[incident("pay-1", 1)], 1);
+        incidents.dismiss(&tenant(), "pay-1", &author("jun", 2)).unwrap();
+        if !is_still_tracked {
+            watch(&incidents, &[], 3_000);
+        }
+        incidents.reopen(&tenant(), "pay-1", &author("mina", 3_001)).unwrap();
+        assert_eq!(timeline(&incidents, 3_002), ["1 opened warning", "2 closed jun", "3001 reopened mina warning"]);
+        let [record] = &incidents.records(&tenant(), minute(3_002))[..] else { panic!("expected one incident") };
+        assert_eq!((record.incident.since(), record.incident.findings[0].until()), (minute(0), None));
+    }
+}
+
+#[test]
+fn an_incident_is_not_reopened_if_it_is_open_has_recovered_or_has_a_successor() {
+    let mut dismissed = incident("pay-1", 1);
+    dismissed.dismiss(minute(2));
+    let cases = [
+        (vec![incident("pay-1", 1)], "already open"),
+        (vec![resolved(incident("pay-1", 1), 2)], "has recovered"),
+        (vec![dismissed, incident("pay-2", 5)], "open as the incident pay-2"),
+        (vec![], "no incident has this id"),
+    ];
+    for (tracked, want) in cases {
+        let incidents = open(&disk());
+        watch(&incidents, &tracked, 6);
+        let message = incidents.reopen(&tenant(), "pay-1", &author("mina", 7)).unwrap_err().into_parts().1;
+        assert!(message.contains(want), "{message}");
+        assert_eq!(incidents.for_tenant(&tenant()), tracked);
+    }
 }
 
 #[test]

@@ -111,6 +111,23 @@ fn an_incident_that_a_person_has_closed_opens_again_after_a_pause() {
 }
 
 #[test]
+fn a_reopened_incident_keeps_its_start_and_closes_after_its_recovery() {
+    let scene = api(50, |second| Some((BEGINS..42 * 60).contains(&second)));
+    let mut dismissed = Vec::new();
+    watch(&scene, (30 * 60..33 * 60).step_by(30), &mut dismissed);
+    dismissed[0].dismiss(scene.time(33 * 60));
+    // The second one is reopened when the fault is already over.
+    for (minute, closes) in [(36, 44), (47, 47)] {
+        let mut tracked = dismissed.clone();
+        tracked[0].reopen(scene.time(minute * 60));
+        assert_eq!(watch(&scene, (minute * 60..50 * 60).step_by(90), &mut tracked).len(), 1);
+        let [incident] = &tracked[..] else { panic!("{tracked:#?}") };
+        assert_eq!((incident.since(), incident.is_dismissed), (dismissed[0].since(), false));
+        assert!(incident.closed >= Some(scene.time(closes * 60)), "{incident:#?}");
+    }
+}
+
+#[test]
 fn a_warning_becomes_critical_when_its_service_fails() {
     let scene =
         api(45, |second| Some(second >= 42 * 60))
