@@ -142,7 +142,7 @@ impl RulesConfig {
         let labels = self.external_labels.iter().map(|(name, value)| (name.as_str().into(), value.as_str().into()));
         let url = self.external_url.trim_end_matches('/').to_owned();
         RulesSettings {
-            external: External { labels: LabelSet::new(labels.collect()), url },
+            external: External { labels: LabelSet::new(labels.collect()), url, language: self.language.into() },
             files: self.files.clone(),
             slos: slos.iter().filter_map(|slo| slo.settings().ok()).collect(),
             notifies_incidents: self.notify_incidents,

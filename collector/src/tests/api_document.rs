@@ -246,6 +246,10 @@ async fn every_json_response_fits_the_schema_of_its_operation() {
     check("get", "/api/v1/silences", 200, collector.get("/api/v1/silences").await);
     let rule = json!({ "name": "Errors", "signal": "logs", "q": "level:error", "above": 0, "window_minutes": 5 });
     check("post", "/api/v1/rules/saved/add", 200, collector.ask_by_post("/api/v1/rules/saved/add", &rule).await);
+    let change = json!({ "name": "Errors", "rule": rule });
+    let path = "/api/v1/rules/saved/change";
+    check("post", path, 200, collector.ask_by_post(path, &change).await);
+    check("get", "/api/v1/rules/saved", 200, collector.get("/api/v1/rules/saved").await);
     let slo = json!({ "name": "bank-available", "service": "bank", "objective": 99.9 });
     check("post", "/api/v1/slos/add", 200, collector.ask_by_post("/api/v1/slos/add", &slo).await);
     let delete = json!({ "q": "*", "dry_run": true });

@@ -283,16 +283,42 @@ impl SavedRules {
         })
     }
 
-    /// Blocks for the disk.
-    pub fn remove(&self, tenant: &TenantName, name: &str) -> Result<(), ApiError> {
+    /// Replaces a rule. With `saved_ms`, one that was saved at another time is kept. Blocks for the disk.
+    ///
+    /// Its alerts go on as long as their labels stay the same, which include its name.
+    pub fn replace(
+        &self,
+        tenant: &TenantName,
+        name: &str,
+        saved_ms: Option<i64>,
+        rule: &SavedRule,
+    ) -> Result<(), ApiError> {
         self.0.change(tenant, |rules| {
-            let Some(index) = rules.iter().position(|rule| rule.name == name) else {
-                return Err(ApiError::new(ErrorClass::NotFound, format!("there is no saved rule named {name:?}")));
-            };
-            rules.remove(index);
+            let index = position(rules, name)?;
+            if saved_ms.is_some_and(|seen_ms| seen_ms != rules[index].saved_ms) {
+                let message = "someone else has changed this rule, so your change was not saved; open it again";
+                return Err(ApiError::parameter("saved_at", message).with_code("conflict"));
+            }
+            if rule.name != name && rules.iter().any(|other| other.name == rule.name) {
+                return Err(name_taken(&rule.name));
+            }
+            rules[index] = rule.clone();
             Ok(())
         })
     }
+
+    /// Blocks for the disk.
+    pub fn remove(&self, tenant: &TenantName, name: &str) -> Result<(), ApiError> {
+        self.0.change(tenant, |rules| {
+            rules.remove(position(rules, name)?);
+            Ok(())
+        })
+    }
+}
+
+fn position(rules: &[SavedRule], name: &str) -> Result<usize, ApiError> {
+    let index = rules.iter().position(|rule| rule.name == name);
+    index.ok_or_else(|| ApiError::new(ErrorClass::NotFound, format!("there is no saved rule named {name:?}")))
 }
 
 /// The error for a rule whose name is in use.

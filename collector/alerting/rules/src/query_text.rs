@@ -12,7 +12,7 @@ const LIST_KEYWORDS: [&str; 6] = ["by", "without", "on", "ignoring", "group_left
 const KEYWORDS: [&str; 10] = ["and", "or", "unless", "atan2", "bool", "offset", "inf", "nan", "anchored", "smoothed"];
 
 /// Adds matchers to every selector of a query, so that it reads the series of one environment and those that name none.
-/// Comments are removed.
+/// Comments are removed, and a selector that has these matchers stays as it is.
 pub fn in_environment(query: &str, Environment(name): &Environment) -> String {
     let pattern = format!("{}|", regex::escape(name));
     let matchers = ENVIRONMENT_LABELS.map(|label| format!("{label}=~{}", quoted(&pattern))).join(", ");
@@ -22,7 +22,7 @@ pub fn in_environment(query: &str, Environment(name): &Environment) -> String {
     while let Some(first) = rest.chars().next() {
         let (token, after) = rest.split_at(token_length(rest));
         rest = after;
-        if first == '{' {
+        if first == '{' && !token.contains(&matchers) {
             let inner = token.trim_end_matches('}').trim_end();
             let separator = if inner.ends_with(['{', ',']) { "" } else { ", " };
             out.push_str(&format!("{inner}{separator}{matchers}}}"));

@@ -5,7 +5,7 @@
 //!
 //! Always true:
 //! - a rule takes over the alerts of the most similar old rule of its name, even from another group or file;
-//! - the alerts of a rule without a successor are resolved;
+//! - the alerts of a rule without a successor are resolved, and say that their rule is gone;
 //! - a file that cannot be read leaves its previous rules in effect, and an error that hides rules leaves those
 //!   that have active alerts.
 //!
@@ -18,6 +18,7 @@ use crate::file::{RuleFile, UNREADABLE_GROUP};
 use crate::group::{EvaluationResult, Group, GroupView, LendSink, RuleState};
 use crate::querier::Querier;
 use crate::rule::RuleKind;
+use crate::slo::SummaryLanguage;
 use crate::template::External;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -26,6 +27,8 @@ pub use saved::ALERT_STATE_FORMAT;
 
 /// How often the ends of removed rules' alerts are checked for resending.
 const REMOVED_INTERVAL: Duration = Duration::from_secs(60);
+/// The annotations that describe the state of an alert. Others, such as a runbook, hold for its end too.
+const DESCRIBING_ANNOTATIONS: [&str; 3] = ["summary", "description", "message"];
 /// Which of file, group, labels and query must be equal, in the order in which successors are sought.
 const SIMILARITIES: [[bool; 4]; 5] = [
     [true, true, true, true],
@@ -70,6 +73,9 @@ impl RuleSet {
         }
         for state in &mut removed.rules {
             state.history.end_grace();
+            for alert in state.history.alerts.values_mut().filter(|alert| alert.is_active()) {
+                describe_removal(alert, external.language);
+            }
             if let RuleKind::Alert(rule) = &mut state.rule.kind {
                 rule.keep_firing = Duration::ZERO;
             }
@@ -152,6 +158,25 @@ impl RuleSet {
     /// A snapshot of the groups in the files.
     pub fn views(&self) -> Vec<GroupView> {
         self.groups.iter().filter(|group| !group.is_removed).map(Group::view).collect()
+    }
+}
+
+/// Replaces the texts of an alert that ends with its rule. Its last value would read as the reason for a recovery.
+fn describe_removal(alert: &mut Alert, language: SummaryLanguage) {
+    let text = match language {
+        SummaryLanguage::English => "The rule was deleted or renamed, so its alert has ended. The problem may go on.",
+        SummaryLanguage::Korean => {
+            "규칙이 삭제되었거나 이름이 바뀌어 알림을 종료합니다. 문제는 계속되고 있을 수 있습니다."
+        }
+    };
+    // A receiver's template may show any one of these, so each that the rule had gets the text.
+    for (name, old) in &mut alert.annotations {
+        if DESCRIBING_ANNOTATIONS.contains(&name.as_str()) {
+            text.clone_into(old);
+        }
+    }
+    if alert.annotations.iter().all(|(name, _)| name != "summary") {
+        alert.annotations.push(("summary".to_owned(), text.to_owned()));
     }
 }
 

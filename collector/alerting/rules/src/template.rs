@@ -49,13 +49,15 @@ pub struct Template {
 #[error("{0}")]
 pub struct TemplateError(String);
 
-/// How others know this installation.
+/// How this installation appears to others.
 #[derive(Debug, Clone, Default)]
 pub struct External {
     /// `$externalLabels`.
     pub labels: LabelSet,
     /// `$externalURL`.
     pub url: String,
+    /// The language of the texts that Outrigger itself writes into alerts.
+    pub language: crate::slo::SummaryLanguage,
 }
 
 impl Template {

@@ -113,8 +113,11 @@ impl Run<'_> {
             self.start_ms = time.ok_or_else(|| start.error("expected seconds since 1970, or RFC 3339"))?.0 / 1_000_000;
         }
         self.load()?;
-        let external =
-            External { labels: read_labels(test, "external_labels")?, url: test.text_for("external_url")?.to_owned() };
+        let external = External {
+            labels: read_labels(test, "external_labels")?,
+            url: test.text_for("external_url")?.to_owned(),
+            ..External::default()
+        };
         for group in &mut groups {
             group.external = external.clone();
         }

@@ -1,4 +1,4 @@
-//! `/api/v1/rules/saved`: exports, adds and removes the saved rules of the caller's tenant.
+//! `/api/v1/rules/saved`: exports, adds, changes and removes the saved rules of the caller's tenant.
 
 use alerts::{AlertReceivers, NewRule, RuleRegistry, SavedRule, name_taken};
 use api_core::access::Access;
@@ -15,6 +15,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::ApiError;
 use service::Scope;
+use service::json::Time;
 use service::openapi::Operation;
 use service::telemetry::AUDIT_TARGET;
 use std::sync::Arc;
@@ -36,8 +37,27 @@ struct PlannedRule {
     service: String,
 }
 
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct RuleChange {
+    /// The name that the rule has.
+    name: String,
+    /// Changes the rule only if it still has this `saved_at`. Otherwise the error has the code `conflict`.
+    saved_at: Option<Time>,
+    /// The whole new rule.
+    rule: NewRule,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct SavedRuleDefinition {
+    rule: NewRule,
+    saved_at: Time,
+}
+
 #[derive(Serialize, JsonSchema)]
 struct SavedRuleFile {
+    /// All saved rules, as `/api/v1/rules/saved/change` takes them.
+    rules: Vec<SavedRuleDefinition>,
     /// All saved rules as a rule file.
     yaml: String,
     /// The receivers that would get the alert of a rule with this name and service.
@@ -75,6 +95,16 @@ where
         .errors(&[400, 404, 413, 500, 503]);
     routes.add(operation.needs(Scope::Alerts), add);
 
+    let operation = Operation::post("/api/v1/rules/saved/change", "Changes a saved rule")
+        .named("alerts", "change_saved_rule")
+        .description(
+            "Its alerts keep firing if they meet the new condition. Another name or other labels make new alerts.",
+        )
+        .body::<RuleChange>()
+        .json::<RuleName>(200, "The rule is changed.")
+        .errors(&[400, 404, 413, 500, 503]);
+    routes.add(operation.needs(Scope::Alerts), change);
+
     let operation = Operation::post("/api/v1/rules/saved/preview", "Validates a rule without saving it")
         .named("alerts", "preview_saved_rule")
         .body::<NewRule>()
@@ -85,7 +115,7 @@ where
     let operation = Operation::post("/api/v1/rules/saved/remove", "Removes a saved rule")
         .named("alerts", "remove_saved_rule")
         .body::<RuleName>()
-        .json::<RuleName>(200, "The rule is removed, and its alert is resolved.")
+        .json::<RuleName>(200, "The rule is removed. Its alerts end, and say why.")
         .errors(&[400, 404, 413, 500, 503]);
     routes.add(operation.needs(Scope::Alerts), remove);
 }
@@ -106,11 +136,23 @@ async fn export(
                 let labels = [("alertname", planned.name), ("service", planned.service)];
                 let labels = LabelSet::new(labels.map(|(name, value)| (name.into(), value.trim().into())).into());
                 let receivers = receivers.names_taking(&book.sent_labels(&tenant, &labels));
-                let yaml = SavedRule::file(&book.saved.for_tenant(&tenant)?, book.language());
-                ctx.json(&SavedRuleFile { yaml, receivers })
+                let saved = book.saved.for_tenant(&tenant)?;
+                let rules = saved.iter().map(definition).collect();
+                ctx.json(&SavedRuleFile { rules, yaml: SavedRule::file(&saved, book.language()), receivers })
             },
         )
         .await
+}
+
+fn definition(rule: &SavedRule) -> SavedRuleDefinition {
+    SavedRuleDefinition { rule: rule.into(), saved_at: Time::from_unix_ms(rule.saved_ms) }
+}
+
+fn check_not_in_files(book: &RuleRegistry, tenant: &TenantName, name: &str) -> Result<(), ApiError> {
+    if book.file_groups(tenant).iter().flat_map(|group| &group.rules).any(|other| other.rule.name() == name) {
+        return Err(name_taken(name));
+    }
+    Ok(())
 }
 
 async fn add(
@@ -126,13 +168,36 @@ async fn add(
         .change_on_disk(&access, move |tenant: &TenantName| {
             let rule = new.checked(by, now)?;
             let name = rule.name().to_owned();
-            if book.file_groups(tenant).iter().flat_map(|group| &group.rules).any(|other| other.rule.name() == name) {
-                return Err(name_taken(&name));
-            }
+            check_not_in_files(&book, tenant, &name)?;
             book.saved.add(tenant, rule).map(|()| name)
         })
         .await?;
     tracing::info!(target: AUDIT_TARGET, tenant = %access.tenant(), caller = access.name(), name, "rule saved");
+    Ok(Json(RuleName { name }))
+}
+
+async fn change(
+    State(state): State<QueryState>,
+    State(book): State<Arc<RuleRegistry>>,
+    access: Access,
+    request: Request,
+) -> Result<Json<RuleName>, ApiError> {
+    let RuleChange { name: old_name, saved_at, rule } =
+        state.read_change(&access, Scope::Alerts, request, "a change of a rule").await?;
+    let by = access.known_name().unwrap_or_default().to_owned();
+    let now = state.clock.now();
+    let was = old_name.clone();
+    let name = state
+        .change_on_disk(&access, move |tenant: &TenantName| {
+            let rule = rule.checked(by, now)?;
+            if rule.name() != old_name {
+                check_not_in_files(&book, tenant, rule.name())?;
+            }
+            book.saved.replace(tenant, &old_name, saved_at.map(|time| time.timestamp().as_millis()), &rule)?;
+            Ok(rule.name().to_owned())
+        })
+        .await?;
+    tracing::info!(target: AUDIT_TARGET, tenant = %access.tenant(), caller = access.name(), name, was, "saved rule changed");
     Ok(Json(RuleName { name }))
 }
 

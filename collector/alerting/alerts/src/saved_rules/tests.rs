@@ -87,6 +87,41 @@ fn rules_are_kept_for_each_tenant_up_to_its_limit() {
 }
 
 #[test]
+fn a_threshold_that_a_count_or_a_duration_cannot_cross_is_refused() {
+    let below = |q: &str, value: f64| checked(json!({ "name": "a", "signal": "spans", "q": q, "below": value }));
+    for q in ["status:error", "* | stats count() by service", "* | stats p95(duration)"] {
+        assert!(below(q, 0.0).unwrap_err().contains("would never fire"), "{q}");
+        below(q, 1.0).unwrap();
+    }
+    below("* | stats min(balance)", 0.0).unwrap();
+    assert!(with("above", json!(-1)).unwrap_err().contains("would never end"));
+}
+
+#[test]
+fn a_rule_that_is_saved_again_unchanged_stays_the_same() {
+    let promql = json!({ "name": "a", "signal": "metrics", "q": "a / b{c=\"d\"}", "below": 0.5, "unit": "cores", "environment": "qa" });
+    for rule in [checked(promql), with("service", json!("pay")), with("for_minutes", json!(3))].map(Result::unwrap) {
+        assert_eq!(checked(json!(NewRule::from(&rule))), Ok(rule));
+    }
+}
+
+#[test]
+fn a_rule_is_replaced_unless_it_has_changed_or_its_new_name_is_taken() {
+    let saved = SavedRules::open(Arc::new(disk()), Path::new(DIR));
+    let tenant = TenantName::default_tenant();
+    let other = with("name", json!("Other")).unwrap();
+    saved.add(&tenant, with("above", json!(10)).unwrap()).unwrap();
+    saved.add(&tenant, other.clone()).unwrap();
+    let edited = with("above", json!(20)).unwrap();
+    let message = |outcome: Result<(), ApiError>| outcome.unwrap_err().into_parts().1;
+    assert!(message(saved.replace(&tenant, "Errors", Some(1), &edited)).starts_with("someone else"));
+    assert!(message(saved.replace(&tenant, "Errors", None, &other)).contains("already exists"));
+    assert!(message(saved.replace(&tenant, "Gone", None, &edited)).contains("no saved rule"));
+    saved.replace(&tenant, "Errors", Some(edited.saved_ms), &edited).unwrap();
+    assert_eq!(*saved.for_tenant(&tenant).unwrap(), [edited, other]);
+}
+
+#[test]
 fn a_statistic_is_compared_in_its_unit_and_raises_a_bounded_number_of_alerts() {
     let query = |q: &str| checked(json!({ "name": "a", "signal": "spans", "q": q, "above": 0.25 })).unwrap().query();
     assert_eq!(query("* | stats p95(duration) as value"), "* | stats p95(duration) as value | where value > 0.25s");

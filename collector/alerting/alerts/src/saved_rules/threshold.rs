@@ -2,7 +2,7 @@
 
 use model::Signal;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 /// The data that a saved rule reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -21,7 +21,7 @@ pub(super) enum Direction {
 }
 
 /// The unit of a rule's value and of its threshold.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum ThresholdUnit {
     #[default]
@@ -29,6 +29,7 @@ pub(super) enum ThresholdUnit {
     Seconds,
     Bytes,
     Ratio,
+    Cores,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -74,13 +75,18 @@ impl Direction {
 
 impl ThresholdUnit {
     /// The position in this list is stored.
-    pub(super) const ALL: [ThresholdUnit; 4] =
-        [ThresholdUnit::Number, ThresholdUnit::Seconds, ThresholdUnit::Bytes, ThresholdUnit::Ratio];
+    pub(super) const ALL: [ThresholdUnit; 5] = [
+        ThresholdUnit::Number,
+        ThresholdUnit::Seconds,
+        ThresholdUnit::Bytes,
+        ThresholdUnit::Ratio,
+        ThresholdUnit::Cores,
+    ];
 
     /// What follows a number of this unit in a search.
     pub(super) fn search_suffix(self) -> &'static str {
         match self {
-            ThresholdUnit::Number | ThresholdUnit::Ratio => "",
+            ThresholdUnit::Number | ThresholdUnit::Ratio | ThresholdUnit::Cores => "",
             ThresholdUnit::Seconds => "s",
             ThresholdUnit::Bytes => "B",
         }
@@ -93,6 +99,7 @@ impl ThresholdUnit {
             ThresholdUnit::Seconds => ("humanizeDuration", ""),
             ThresholdUnit::Bytes => ("humanize1024", "B"),
             ThresholdUnit::Ratio => ("humanizePercentage", ""),
+            ThresholdUnit::Cores => ("humanize", " cores"),
         };
         format!("{{{{ {operand} | {function} }}}}{suffix}")
     }

@@ -14,7 +14,7 @@ use model::{Environment, Field, Pipe, Present, QueryWatch, RecordField, SeriesEr
 use promql::Query;
 use rules::{RuleFile, query_text};
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use service::ApiError;
 use service::tenant_file::one_line;
 use std::sync::atomic::{AtomicIsize, Ordering};
@@ -26,7 +26,7 @@ const THRESHOLD_MAX: f64 = 1e18;
 const TOO_LARGE: &str = "this query is too large for a saved rule; shorten it, or use a rule file";
 
 /// A rule to save.
-#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(description = "")]
 pub struct NewRule {
@@ -63,6 +63,25 @@ pub struct NewRule {
 /// Counts the memory of a query's regular expressions, and refuses too much.
 #[derive(Default)]
 struct RegexBudget(AtomicIsize);
+
+impl From<&SavedRule> for NewRule {
+    /// The request that would save this rule again.
+    fn from(rule: &SavedRule) -> NewRule {
+        let Threshold { direction, value, unit } = rule.threshold;
+        NewRule {
+            name: rule.name.clone(),
+            signal: rule.source.name().to_owned(),
+            q: rule.q.clone(),
+            above: (direction == Direction::Above).then_some(value),
+            below: (direction == Direction::Below).then_some(value),
+            unit,
+            window_minutes: (rule.source != RuleSource::Metrics).then_some(rule.window_minutes),
+            for_minutes: rule.for_minutes,
+            service: rule.service.clone(),
+            environment: rule.environment.clone(),
+        }
+    }
+}
 
 impl NewRule {
     /// Validates the rule. `by` is its author. An error names the invalid field.
@@ -154,6 +173,7 @@ fn check_search(rule: &mut SavedRule, present: Present) -> Result<(), ApiError> 
     match measured_function(&pipes)? {
         None | Some(StatFunction::Count(_) | StatFunction::CountDistinct(_) | StatFunction::Rate) => {
             rule.threshold.unit = ThresholdUnit::Number;
+            check_reachable(rule.threshold)?;
         }
         Some(
             StatFunction::Sum(field)
@@ -164,6 +184,7 @@ fn check_search(rule: &mut SavedRule, present: Present) -> Result<(), ApiError> 
         ) => {
             if *field == Field::Record(RecordField::Duration) {
                 rule.threshold.unit = ThresholdUnit::Seconds;
+                check_reachable(rule.threshold)?;
             }
         }
     }
@@ -174,6 +195,20 @@ fn check_search(rule: &mut SavedRule, present: Present) -> Result<(), ApiError> 
         return Err(ApiError::parameter("q", "the search is incomplete; check its end"));
     }
     Ok(())
+}
+
+/// Checks the threshold of a value that is never negative, such as a count or a duration.
+fn check_reachable(threshold: Threshold) -> Result<(), ApiError> {
+    let message = match threshold.direction {
+        Direction::Below if threshold.value <= 0.0 => {
+            "this value is never below 0, so the alert would never fire; to notice that nothing matches, use below 1"
+        }
+        Direction::Above if threshold.value < 0.0 => {
+            "this value is never negative, so the alert would never end; use a threshold of at least 0"
+        }
+        Direction::Above | Direction::Below => return Ok(()),
+    };
+    Err(ApiError::parameter(threshold.direction.name(), message))
 }
 
 /// The function whose result is compared; `None` for a search without pipes.

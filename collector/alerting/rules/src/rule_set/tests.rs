@@ -112,6 +112,22 @@ fn the_alert_of_a_removed_rule_is_resolved_unless_another_rule_raises_it() {
 }
 
 #[test]
+fn the_end_of_a_removed_rules_alert_claims_no_recovery() {
+    let rule = "{ alert: Down, expr: up, annotations: { summary: 'It is {{ $value }}', runbook_url: wiki } }";
+    for change in [Collector::load, Collector::crash] {
+        let mut collector = Collector::default();
+        collector.load(&file("g", rule));
+        collector.source.points.replace(vec![("cart", 95.0)]);
+        collector.told(1);
+        change(&mut collector, "groups: []");
+        let sent = collector.rules.evaluate(0, 120_000, &collector.source, &mut |_| ()).to_send;
+        let texts: BTreeMap<&str, &str> = sent[0].annotations.iter().map(|(name, text)| (&**name, &**text)).collect();
+        let summary = "The rule was deleted or renamed, so its alert has ended. The problem may go on.";
+        assert_eq!(texts, [("runbook_url", "wiki"), ("summary", summary)].into());
+    }
+}
+
+#[test]
 fn a_state_that_is_cut_short_is_refused() {
     let saved = Collector::at(4).saved;
     assert!((1..saved.len()).all(|length| RuleSet::decode(&saved[..length]).is_none()));

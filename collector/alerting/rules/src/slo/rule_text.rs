@@ -15,9 +15,10 @@ pub const SLOW_BURN_ALERT: &str = "ErrorBudgetSlowBurn";
 const LONG_INTERVAL: &str = "4m";
 
 /// The language of the alerts' summaries.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum SummaryLanguage {
     /// English.
+    #[default]
     English,
     /// Korean.
     Korean,

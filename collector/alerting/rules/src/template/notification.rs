@@ -49,7 +49,7 @@ impl Notification<'_> {
     /// Why the template failed.
     pub fn expand(&self, template: &Template) -> Result<String, TemplateError> {
         let Some(program) = &template.program else { return Ok(template.text.to_string()) };
-        let external = External { labels: LabelSet::default(), url: self.external_url.to_owned() };
+        let external = External { url: self.external_url.to_owned(), ..External::default() };
         let now_ms = self.alerts.iter().map(Alert::sent_ms).max().unwrap_or(0);
         let mut expander = Expander::new(&NoStore, &external, now_ms);
         expander.is_json = self.is_json;

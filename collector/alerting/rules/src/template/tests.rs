@@ -35,7 +35,8 @@ impl Querier for NoSeries {
 fn expanded_by(querier: &NoSeries, text: &str) -> String {
     let labels =
         |pairs: &[(&str, &str)]| LabelSet::new(pairs.iter().map(|&(name, text)| (name.into(), text.into())).collect());
-    let external = External { labels: labels(&[("region", "eu")]), url: "http://example.org/p".to_owned() };
+    let external =
+        External { labels: labels(&[("region", "eu")]), url: "http://example.org/p".to_owned(), ..External::default() };
     let template = Template::parse(text).unwrap_or_else(|error| panic!("{text}: {error}"));
     let labels = labels(&[("job", "cart"), ("instance", "db-1.eu.example:5432")]);
     Expander::new(querier, &external, 90_500).expand("A", &template, &labels, 1_234_567.5)
