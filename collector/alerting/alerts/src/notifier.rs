@@ -15,6 +15,7 @@
 mod bodies;
 mod chat;
 pub(crate) mod deliveries;
+mod first_deliveries;
 mod formats;
 mod log;
 mod refused;
@@ -24,12 +25,14 @@ mod test_notification;
 
 use crate::silences::Silences;
 use crate::tenant_label::TENANT_LABEL;
-use basics::error_chain;
+use basics::{Clock, error_chain};
 use bodies::{for_alertmanager, for_webhook};
 use bytes::Bytes;
+use first_deliveries::FirstDeliveries;
 use http::header::RETRY_AFTER;
 use http::{HeaderMap, Request, StatusCode};
 use http_body_util::{BodyExt, Full};
+use log::ReceiverLog;
 use model::LabelSet;
 use parking_lot::{Mutex, MutexGuard};
 use refused::RefusalLog;
@@ -68,8 +71,6 @@ const MESSAGE_ALERTS_MAX: usize = 500;
 /// Unsent alerts per receiver. Beyond this new ones are dropped and counted; those that still fire return a minute
 /// later.
 const UNSENT_MAX: usize = 100_000;
-/// Firing alerts per receiver whose time of delivery is remembered. Further ones are shown as unsent.
-const DELIVERED_MAX: usize = 100_000;
 /// How long sending may continue at shutdown. Alerts that still fire are sent again after the next start.
 const STOP_GRACE: Duration = Duration::from_millis(500);
 /// The shortest time between two writes of the notification log.
@@ -142,14 +143,7 @@ impl AlertReceivers {
         let written = tokio::task::spawn_blocking(move || {
             // The lock orders a write that was given up before the last one.
             let mut log = log.lock();
-            log.write(
-                &receivers
-                    .iter()
-                    .filter_map(|receiver: &Arc<Receiver>| {
-                        Some((receiver.id, receiver.unsent().router.as_ref()?.delivered()))
-                    })
-                    .collect(),
-            );
+            log.write(&receivers.iter().map(|receiver| (receiver.id, receiver.unsent().to_log())).collect());
         });
         basics::ignore_error(written.await, "a missing log only repeats messages");
     }
@@ -167,6 +161,7 @@ struct Receiver {
     url: String,
     kind: ReceiverKind,
     client: HttpClient,
+    clock: Arc<dyn Clock>,
     unsent: Mutex<UnsentAlerts>,
     /// Signals new alerts, or that no more will come.
     changed: Notify,
@@ -189,8 +184,7 @@ struct UnsentAlerts {
     last_tenant: String,
     /// The group of each tenant's last message. Groups take turns too, so one that fails delays no other.
     last_groups: BTreeMap<String, LabelSet>,
-    /// When each firing alert was first accepted.
-    delivered: BTreeMap<LabelSet, Instant>,
+    first_deliveries: FirstDeliveries,
     /// Of an Alertmanager: the ids of the silences that it has.
     copied_silences: BTreeSet<String>,
     /// Why the last exchange of silences with it failed.
@@ -212,6 +206,18 @@ struct UnsentAlerts {
 }
 
 impl UnsentAlerts {
+    /// The state of a receiver after a restart. An Alertmanager has no route.
+    fn restored(route: Option<&Route>, logged: &ReceiverLog) -> UnsentAlerts {
+        let router = route.map(|route| Router::new(route.clone(), logged.notices.clone()));
+        UnsentAlerts { router, first_deliveries: logged.restore_first_deliveries(), ..UnsentAlerts::default() }
+    }
+
+    /// What must outlast a restart.
+    fn to_log(&self) -> ReceiverLog {
+        let notices = self.router.as_ref().map(Router::delivered).unwrap_or_default();
+        ReceiverLog { notices, first_deliveries: self.first_deliveries.list() }
+    }
+
     fn expire(&mut self) {
         self.counts.expired += self.refused.expire(Instant::now());
     }
@@ -231,16 +237,6 @@ impl UnsentAlerts {
         };
         for labels in &selected.withdrawn {
             self.alerts.remove(labels);
-        }
-        for alert in &batch.alerts {
-            let is_told = self.router.as_ref().is_some_and(|router| router.has_told(alert));
-            if !is_told {
-                continue;
-            }
-            // It was delivered before a restart.
-            if self.delivered.len() < DELIVERED_MAX {
-                self.delivered.entry(alert.labels.clone()).or_insert(now);
-            }
         }
         let mut dropped = 0;
         for alert in selected.to_send {
@@ -377,6 +373,7 @@ impl Notifier {
         mut log: NotificationLog,
         batch: mpsc::Receiver<AlertBatch>,
         silences: Arc<Silences>,
+        clock: &Arc<dyn Clock>,
     ) -> Notifier {
         let ReceiverSettings { alertmanagers, webhooks, webhook_route, chats } = settings;
         let managers = alertmanagers.iter().enumerate().map(|(index, url)| {
@@ -398,11 +395,10 @@ impl Notifier {
         let logged = log.read();
         let receivers = managers.chain(hooks).chain(chats).map(|(key, url, kind, route)| {
             let id = receiver_id(&url, &kind, route);
-            let router = route.map(|route| Router::new(route.clone(), logged.get(&id).cloned().unwrap_or_default()));
             let client = client(&url);
-            let unsent = Mutex::new(UnsentAlerts { router, ..UnsentAlerts::default() });
+            let unsent = Mutex::new(UnsentAlerts::restored(route, logged.get(&id).unwrap_or(&ReceiverLog::default())));
             let name = format!("{key} {}", url_origin(&url));
-            Arc::new(Receiver { name, id, url, kind, client, unsent, changed: Notify::new() })
+            Arc::new(Receiver { name, id, url, kind, client, clock: clock.clone(), unsent, changed: Notify::new() })
         });
         Notifier {
             receivers: receivers.collect(),
@@ -458,7 +454,7 @@ impl Notifier {
                     }
                     let ends = batch.alerts.iter().filter(|alert| alert.state != AlertState::Firing);
                     for alert in ends {
-                        receiver.unsent().delivered.remove(&alert.labels);
+                        receiver.unsent().first_deliveries.forget(alert);
                     }
                 }
             }
@@ -536,7 +532,9 @@ impl Receiver {
             }
             let receiver = self.name.as_str();
             let delivery = self.tell(&alerts, timeout).await;
-            if self.unsent().router.is_some() {
+            // An Alertmanager gets every alert each minute, which mostly changes nothing in the log.
+            let has_new_times = std::mem::take(&mut self.unsent().first_deliveries.is_unsaved);
+            if has_new_times || self.unsent().router.is_some() {
                 delivered.notify_one();
             }
             let was_unreachable = std::mem::replace(&mut self.unsent().is_unreachable, delivery.is_err());
@@ -612,16 +610,13 @@ impl Receiver {
     }
 
     fn note_sent(&self, alerts: &[Alert]) {
+        let now_ms = self.clock.now().as_millis();
         let mut unsent = self.unsent();
         unsent.counts.sent += alerts.len() as u64;
         unsent.note_delivered(alerts, Instant::now());
         for alert in alerts {
             unsent.refused.forget(alert);
-            if alert.state != AlertState::Firing {
-                unsent.delivered.remove(&alert.labels);
-            } else if unsent.delivered.len() < DELIVERED_MAX {
-                unsent.delivered.entry(alert.labels.clone()).or_insert_with(Instant::now);
-            }
+            unsent.first_deliveries.note_accepted(alert, now_ms);
         }
     }
 

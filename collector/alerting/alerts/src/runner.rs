@@ -220,7 +220,7 @@ impl RulesRunner {
         let (batch, receiver) = mpsc::channel(BATCHES_MAX);
         let RulesSettings { receivers, external, .. } = &settings;
         let log = NotificationLog::new(resources.disk.clone(), &resources.data_dir);
-        let sender = Notifier::new(receivers, log, receiver, book.silences.clone());
+        let sender = Notifier::new(receivers, log, receiver, book.silences.clone(), &resources.clock);
         sender.receivers().set_external_url(&external.url);
         if !receivers.chats.is_empty() && external.url.is_empty() {
             tracing::warn!("chat notifications will have no links; set collector.rules.external_url");

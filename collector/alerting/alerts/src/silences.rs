@@ -122,6 +122,16 @@ impl Matchers {
         self.0.iter().all(|(_, matcher)| matcher.matches(labels.get(&matcher.name)))
     }
 
+    /// A label that no value can satisfy, as in `job="a", job="b"` or `job="a", job!~"a.*"`.
+    pub(crate) fn find_contradiction(&self) -> Option<&str> {
+        for (exact, _) in self.0.iter().filter(|(matcher, _)| matcher.is_equal && !matcher.is_regex) {
+            if self.0.iter().any(|(other, test)| other.name == exact.name && !test.matches(&exact.value)) {
+                return Some(&exact.name);
+            }
+        }
+        None
+    }
+
     /// Whether a silence that was made in an Alertmanager is meant for a tenant. A test such as `!="bank"` allows all
     /// other tenants but names none, so only the tenant of the rule files counts as meant.
     pub fn is_meant_for(&self, tenant: &TenantName, has_files: bool) -> bool {
@@ -335,6 +345,14 @@ impl SilenceSnapshot {
         let local =
             self.own.get(tenant).into_iter().flat_map(|silences| silences.iter()).map(|silence| (silence, None));
         local.chain(self.foreign.iter().flat_map(|(name, all)| all.iter().map(move |silence| (silence, Some(&**name)))))
+    }
+
+    /// The ids of the active and scheduled silences that match these labels.
+    pub fn ids_matching(&self, tenant: &TenantName, labels: &LabelSet) -> Vec<String> {
+        let matching =
+            self.for_tenant(tenant).map(|(silence, _)| silence).filter(|silence| silence.matchers.matches(labels));
+        let ahead = matching.filter(|silence| silence.periods_after(self.now_ms).next().is_some());
+        ahead.map(|silence| silence.id.clone()).collect()
     }
 
     /// The active silence of these labels that lasts longest.

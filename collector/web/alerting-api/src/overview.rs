@@ -196,9 +196,10 @@ fn respond(
         let rule = shown_rule(id, group, view, saved.as_deref().map_or(&[], Vec::as_slice));
         let is_listed = !params.brief && (matches!(view.rule.kind, RuleKind::Alert(_)) || view.error.is_some());
         let texts = [rule.labels.clone(), rule.annotations.clone()];
-        rules.extend(
-            (is_listed && (found.len() > before || is_meant(&params.service, &words, view, texts))).then_some(rule),
-        );
+        if is_listed && (found.len() > before || is_meant(&params.service, &words, view, texts)) {
+            let labels = book.sent_labels(tenant, &labels_of_rule(&rule));
+            rules.push(ShownRule { silences: silences.ids_matching(tenant, &labels), ..rule });
+        }
     }
     found.sort_by_key(|matched| (matched.state, matched.alert.fired_ms.unwrap_or(matched.alert.active_ms)));
     let limit = params.limit.unwrap_or(ALERTS_LISTED).min(ALERTS_LISTED_MAX);
@@ -217,7 +218,8 @@ fn respond(
             alerts.push(ShownAlert {
                 link: if is_open { matched.rule.1.rule.link(matched.alert, silences.now_ms) } else { None },
                 deliveries: (evaluated_by == Some(EvaluatedBy::Own))
-                    .then(|| receivers.deliveries(&matched.labels, viewer.is_admin)),
+                    .then(|| receivers.deliveries(&matched.labels, matched.alert.fired_ms, viewer.is_admin)),
+                silences: if params.brief { Vec::new() } else { silences.ids_matching(tenant, &matched.labels) },
                 sent_by: evaluated_by.and_then(|collector| name_of_other(state, collector)),
                 ..shown_alert(matched, name)
             });
@@ -248,6 +250,13 @@ fn respond(
 fn name_of_other(state: &QueryState, collector: EvaluatedBy) -> Option<String> {
     let EvaluatedBy::Other(Some(id)) = collector else { return None };
     state.other_collectors.as_ref()?.name_for(id)
+}
+
+/// The labels that all alerts of a rule have. Those with a template differ from alert to alert.
+fn labels_of_rule(rule: &ShownRule<'_>) -> LabelSet {
+    let fixed = rule.labels.iter().filter(|(_, value)| !value.contains("{{"));
+    let pairs = fixed.map(|(name, value)| (&**name, &**value)).chain([("alertname", &*rule.name)]);
+    LabelSet::new(pairs.map(|(name, value)| (name.into(), value.into())).collect())
 }
 
 fn id_from_labels(labels: &LabelSet) -> String {
@@ -293,6 +302,7 @@ fn shown_alert<'a>(found: &'a AlertMatch<'a>, state: &'static str) -> ShownAlert
         since: Time::from_unix_ms(alert.fired_ms.unwrap_or(alert.active_ms)),
         fires_at: alert.fired_ms.is_none().then(|| Time::from_unix_ms(alert.active_ms.saturating_add(millis(hold)))),
         silence: silence.map(|silence| Cow::Borrowed(&*silence.id)),
+        silences: Vec::new(),
         link: None,
         deliveries: None,
         sent_by: None,
@@ -323,6 +333,7 @@ fn shown_rule<'a>(id: usize, group: &'a GroupView, view: &'a RuleView, saved: &'
         labels: texts(&rule.labels),
         annotations: alert.map(|of| texts(&of.annotations)).unwrap_or_default(),
         alerts: view.alerts.len(),
+        silences: Vec::new(),
         error: view.error.as_deref().map(Cow::Borrowed),
         saved: saved.map(|saved_rule| RuleOrigin {
             by: Cow::Borrowed(&saved_rule.by),

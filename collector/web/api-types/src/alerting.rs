@@ -59,6 +59,9 @@ pub struct ShownAlert<'a, D = Value> {
     pub fires_at: Option<Time>,
     /// The ID of the matching silence that expires last.
     pub silence: Option<Cow<'a, str>>,
+    /// The IDs of all active and scheduled silences that match it. Empty with `brief`.
+    #[serde(default)]
+    pub silences: Vec<String>,
     /// The web UI path of the alert's chart or records. Set only for the open alert, like `deliveries`.
     pub link: Option<String>,
     pub deliveries: Option<Vec<D>>,
@@ -88,6 +91,9 @@ pub struct ShownRule<'a> {
     pub annotations: Labels<'a>,
     /// Its pending, firing and silenced alerts, whether they match or not.
     pub alerts: usize,
+    /// The IDs of the active and scheduled silences that match its name and its own labels.
+    #[serde(default)]
+    pub silences: Vec<String>,
     /// Why its last evaluation failed.
     pub error: Option<Cow<'a, str>>,
     /// Present if it was saved through the API.

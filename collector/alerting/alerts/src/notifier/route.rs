@@ -285,12 +285,6 @@ impl Router {
         self.groups.get(group).map(|group| group.due)
     }
 
-    /// Whether the receiver knows that this alert fires.
-    pub(super) fn has_told(&self, alert: &Alert) -> bool {
-        let delivered = self.alerts.get(&alert_key(alert)).and_then(|known| known.delivered);
-        alert.state == AlertState::Firing && delivered.is_some()
-    }
-
     /// Whether this is the end of an incident that the receiver believes to be open.
     pub(super) fn awaits_end(&self, alert: &Alert) -> bool {
         let delivered = self.alerts.get(&alert_key(alert)).and_then(|known| known.delivered);
@@ -308,7 +302,7 @@ fn delivered_state(notice: Notice) -> NoticeState {
     NoticeState { queued: Some(notice), delivered: Some(notice), forget_ms: None }
 }
 
-fn alert_key(alert: &Alert) -> AlertKey {
+pub(super) fn alert_key(alert: &Alert) -> AlertKey {
     (alert.fingerprint(), alert.fired_ms.unwrap_or(alert.active_ms))
 }
 

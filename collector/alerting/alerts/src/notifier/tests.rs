@@ -112,7 +112,34 @@ impl Webhook {
 
 fn notifier(webhooks: Vec<String>, batch: mpsc::Receiver<AlertBatch>, silences: Arc<Silences>) -> Notifier {
     let log = NotificationLog::new(Arc::new(testkit::faulty_disk::FaultyDisk::new(0)), std::path::Path::new("/"));
-    Notifier::new(&ReceiverSettings { webhooks, ..ReceiverSettings::default() }, log, batch, silences)
+    let clock: Arc<dyn Clock> = crate::silences::tests::clock();
+    Notifier::new(&ReceiverSettings { webhooks, ..ReceiverSettings::default() }, log, batch, silences, &clock)
+}
+
+#[test]
+fn the_time_of_the_first_delivery_survives_a_restart() {
+    let batch = batch(&["a"]);
+    let alert = &batch.alerts[0];
+    let key = route::alert_key(alert);
+    // An Alertmanager has no route, and gets the alert again after the restart.
+    for route in [Some(Route::default()), None] {
+        let mut before = UnsentAlerts::restored(route.as_ref(), &ReceiverLog::default());
+        before.add(&batch, Instant::now());
+        before.note_delivered(&batch.alerts, Instant::now());
+        before.first_deliveries.note_accepted(alert, 90_000);
+        let saved = log::encode(&[(7, before.to_log())].into());
+        let mut after = UnsentAlerts::restored(route.as_ref(), &log::decode(&saved).unwrap()[&7]);
+        after.add(&batch, Instant::now());
+        after.first_deliveries.note_accepted(alert, 600_000);
+        assert_eq!(after.first_deliveries.accepted_ms(key), Some(90_000));
+    }
+}
+
+#[test]
+fn a_log_without_first_deliveries_gives_the_time_of_the_last_message() {
+    let entry = [7, 11, 60_000, 75_000].map(i64::to_le_bytes);
+    let saved = log::decode(&[entry.as_flattened(), &[0]].concat()).unwrap();
+    assert_eq!(saved[&7].restore_first_deliveries().accepted_ms((11, 60_000)), Some(75_000));
 }
 
 /// The queue of a receiver with this route.

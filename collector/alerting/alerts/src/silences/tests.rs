@@ -277,3 +277,20 @@ fn the_sample_with_recurring_silences_opens() {
     assert_eq!([weekly.start_time(), weekly.end_time(), weekly.zone().to_string()], ["23:00", "01:00", "Asia/Seoul"]);
     assert_eq!((all[1].recurrence, all[1].ends_ms - all[1].starts_ms), (None, 2 * HOUR_MS));
 }
+
+#[test]
+fn matchers_that_contradict_each_other_are_refused() {
+    let beside = |other: Value| {
+        let matchers = json!([{ "name": "alertname", "value": "Backlog" }, other]);
+        checked(json!({ "matchers": matchers, "for": "1h", "reason": "moving", "by": "mina" }))
+    };
+    let refused = [
+        json!({ "name": "alertname", "value": "high" }),
+        json!({ "name": "alertname", "value": "Back.*", "isRegex": true, "isEqual": false }),
+    ];
+    for other in refused {
+        assert!(beside(other).unwrap_err().starts_with("no alert can meet all matchers for the label \"alertname\""));
+    }
+    beside(json!({ "name": "alertname", "value": "Back.*", "isRegex": true })).unwrap();
+    beside(json!({ "name": "level", "value": "high" })).unwrap();
+}

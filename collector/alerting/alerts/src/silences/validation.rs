@@ -112,5 +112,10 @@ fn checked_matchers(matchers: Vec<Matcher>) -> Result<Matchers, String> {
     if matchers.matches(&LabelSet::default()) {
         return Err("at least one matcher must not match an empty value, such as alertname=DiskFull".to_owned());
     }
+    if let Some(name) = matchers.find_contradiction() {
+        return Err(format!(
+            "no alert can meet all matchers for the label {name:?}; quote a value that has spaces, or use =~ for alternatives"
+        ));
+    }
     Ok(matchers)
 }

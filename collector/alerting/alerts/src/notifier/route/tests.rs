@@ -121,9 +121,8 @@ fn a_restart_repeats_only_what_was_not_delivered() {
         let start = Instant::now();
         for minute in 1..70 {
             if minute == 4 {
-                let bytes = log::encode(&[(7, unsent.router.unwrap().delivered())].into());
-                let delivered = log::decode(&bytes).unwrap().remove(&7).unwrap_or_default();
-                unsent = UnsentAlerts { router: Some(Router::new(hourly(), delivered)), ..UnsentAlerts::default() };
+                let bytes = log::encode(&[(7, unsent.to_log())].into());
+                unsent = UnsentAlerts::restored(Some(&hourly()), &log::decode(&bytes).unwrap()[&7]);
             }
             unsent.add(&evaluated(&mut group, minute.into(), if minute < 3 { &["a", "b"] } else { &["a"] }), start);
             if delivers_before || minute >= 4 {
@@ -159,7 +158,9 @@ fn after_a_silence_a_receiver_hears_of_an_alert_unless_it_had_heard_of_it_before
 fn the_sample_of_the_notification_log_opens() {
     let bytes = std::fs::read(concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/formats/notifications-1/state"));
     let notice = Notice { is_resolved: true, sent_ms: 120_000 };
-    assert_eq!(log::decode(&bytes.unwrap()), Some([(7, vec![((9, 60_000), notice)])].into()));
+    let logged = log::decode(&bytes.unwrap()).unwrap();
+    assert_eq!(logged.keys().collect::<Vec<_>>(), [&7]);
+    assert_eq!(logged[&7].notices, [((9, 60_000), notice)]);
 }
 
 #[test]
