@@ -9,6 +9,7 @@ import { PAYLOADS } from './payloads';
 const CACHE = process.env.OUTRIGGER_CACHE ?? '';
 const QUEUE = process.env.OUTRIGGER_QUEUE ?? '';
 const TRACE = '4bf92f3577b34da6a3ce929d0e0e4736';
+const TIMEOUT = { timeout: 30_000 };
 const BILLING = `${QUEUE}/api/v1/queue/topics/orders/subscriptions/billing`;
 
 let browser: Browser;
@@ -259,9 +260,9 @@ test('only the dead letters that were named are changed, and the count is that o
   await page.locator('.group pre', { hasText: /content-type: application\/json.*traceparent: /s }).waitFor();
   await row.getByRole('checkbox').check();
   await page.getByRole('button', { name: 'Redrive 1' }).dblclick({ delay: 120 });
-  await page.getByRole('heading', { name: '4 dead letters' }).waitFor();
+  await expect.poll(() => page.locator('.group li').count(), TIMEOUT).toBe(4);
   await row.getByRole('button', { name: 'Redrive' }).dblclick({ delay: 120 });
-  await page.getByRole('heading', { name: '3 dead letters' }).waitFor();
+  await expect.poll(() => page.locator('.group li').count(), TIMEOUT).toBe(3);
   expect(await left()).toEqual([13, 14, 15]);
   await post(`${BILLING}/purge`, {});
 

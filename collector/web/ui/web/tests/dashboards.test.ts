@@ -67,20 +67,34 @@ test('charts are pinned, and their panels are moved by keyboard, resized, rename
   await expect.poll(() => saved('Shop'), TIMEOUT).toEqual(['Orders 6', 'Failures 4']);
   expect([await accessibility(page), troubles]).toEqual([[], []]);
 
-  // A colleague pins a panel meanwhile, so the first removal is refused.
+  // A colleague pins a panel meanwhile, which is no reason to refuse the removal of another.
   await call('pin', { name: 'Shop', panel: { title: 'Theirs', language: 'spans', kind: 'volume', query: '' } });
-  const remove = async () => {
-    await page.getByRole('button', { name: 'Remove' }).first().click();
-    await page.getByRole('alertdialog').getByRole('button', { name: 'Remove' }).click();
-  };
-  await remove();
-  await page.getByText('someone else has changed this dashboard').waitFor();
+  await page.getByRole('button', { name: 'Remove' }).first().click();
+  await page.getByRole('alertdialog').getByRole('button', { name: 'Remove' }).click();
   await page.getByRole('button', { name: 'Move “Theirs” earlier' }).waitFor();
-  await remove();
-  await expect.poll(() => saved('Shop'), TIMEOUT).toEqual(['Failures 4', 'Theirs 6']);
+  expect(await saved('Shop')).toEqual(['Failures 4', 'Theirs 6']);
+
+  // Both rename one panel. The later title is kept in a notice, although Done has ended the editing.
+  const colleague = await open(browser, '/ui/dashboard/Shop?edit=1');
+  await colleague.page.getByLabel('Panel title').last().fill('Spans');
+  await colleague.page.keyboard.press('Enter');
+  await expect.poll(() => saved('Shop'), TIMEOUT).toEqual(['Failures 4', 'Spans 6']);
+  await colleague.context.close();
+  await page.getByLabel('Panel title').last().fill('Mine');
   await page.getByRole('button', { name: 'Done' }).click();
+  await page.getByText(/Not saved: Rename “Theirs” to “Mine”.*changed it to “Spans”/).waitFor();
+  await page.getByRole('link', { name: 'Spans', exact: true }).waitFor();
+  await page.getByRole('button', { name: 'Save again' }).click();
+  await expect.poll(() => saved('Shop'), TIMEOUT).toEqual(['Failures 4', 'Mine 6']);
   await page.getByRole('link', { name: 'Failures' }).click();
   await page.waitForURL(/\/ui\/logs\?.*q=level%3Aerror/);
+
+  await page.getByRole('button', { name: 'Pin', exact: true }).click();
+  await page.getByRole('option', { name: 'New dashboard…' }).waitFor({ state: 'attached' });
+  await page.getByRole('dialog').getByRole('combobox').last().selectOption('New dashboard…');
+  await page.getByLabel('Name of the new dashboard').fill('Shop');
+  await page.getByRole('dialog').getByRole('button', { name: 'Pin' }).click();
+  await page.getByText('already exists').waitFor();
   await context.close();
 });
 

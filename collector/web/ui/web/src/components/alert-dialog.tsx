@@ -1,19 +1,21 @@
-// Saves an alerting rule on what a chart shows, and tells beforehand whether it would have fired.
+// Saves an alerting rule on what a chart shows, or changes a saved one, and tells beforehand whether it would have fired.
 import { useMemo, useRef, useState } from 'preact/hooks';
-import { environment, get, getJson, post, type ApiError, type Schemas } from '../api/client';
+import { environment, get, getJson, post, UNLIMITED, type Schemas } from '../api/client';
 import { readJson } from '../api/json';
 import { inEnvironment } from '../frame/environment';
-import { bytes, count, duration, share } from '../frame/figures';
+import { count } from '../frame/figures';
 import { useLoad } from '../frame/load';
+import { rangeParams } from '../frame/range';
 import { href } from '../frame/router';
 import { texts } from '../frame/texts';
-import { table } from '../lib/counts';
-import { writerOf } from '../lib/limit';
-import { measuresOf, suggested, type Measure, type MeasureUnit } from '../lib/measures';
+import { measuresOf, suggested, type Measure } from '../lib/measures';
 import { asName, NAME_MAX } from '../lib/panels';
-import { servicesIn } from '../lib/query-syntax';
+import { pipes, servicesIn } from '../lib/query-syntax';
 import { amountOf } from '../lib/statistics';
-import type { ChartAlertProps } from './create-alert';
+import { FIGURES, scaleName, scalesOf, thresholdOf, typedOf, type Unit } from '../lib/thresholds';
+import { noteRuleChange } from './alerts';
+import { useChange } from './change';
+import type { ChartAlertProps, IncidentRates } from './create-alert';
 import { FormDialog, FormError } from './form-dialog';
 import { Would } from './would';
 
@@ -25,7 +27,8 @@ const text = texts({
     directions: { above: 'above', below: 'below' },
     threshold: 'Threshold',
     unit: 'Unit',
-    noUnit: 'no unit',
+    query: 'Query',
+    renamed: 'Receivers know an alert by its name. If it is firing, it ends and fires again under the new name.',
     within: 'Window',
     pending: 'For at least',
     atOnce: 'fire at once',
@@ -53,7 +56,8 @@ const text = texts({
     directions: { above: '초과', below: '미만' },
     threshold: '임계값',
     unit: '단위',
-    noUnit: '단위 없음',
+    query: '쿼리',
+    renamed: '수신처는 알림을 이름으로 구분합니다. 발생 중인 알림은 종료된 뒤 새 이름으로 다시 발생합니다.',
     within: '집계 구간',
     pending: '최소 지속 시간',
     atOnce: '즉시 발생',
@@ -77,44 +81,30 @@ const text = texts({
 const WINDOWS = [1, 5, 15, 60];
 const PENDING_PERIODS = [0, 1, 5, 15, 30, 60];
 const DIRECTIONS = ['above', 'below'] as const;
+/** A saved rule has at most this many alerts. */
+const ALERTS_MAX = 1000;
 /** The default of `collector.rules.interval`. */
 const INTERVAL_SECONDS = 60;
 
-type Unit = Exclude<MeasureUnit, 'unknown'>;
-
-/** The units in which a threshold can be typed. */
-const SCALES: { symbol: string; unit: Unit; factor: number }[] = [
-  { symbol: '', unit: 'number', factor: 1 },
-  { symbol: 'ms', unit: 'seconds', factor: 1e-3 },
-  { symbol: 's', unit: 'seconds', factor: 1 },
-  { symbol: 'MiB', unit: 'bytes', factor: 2 ** 20 },
-  { symbol: 'GiB', unit: 'bytes', factor: 2 ** 30 },
-  { symbol: 'KiB', unit: 'bytes', factor: 2 ** 10 },
-  { symbol: 'B', unit: 'bytes', factor: 1 },
-  { symbol: '%', unit: 'ratio', factor: 0.01 },
-];
-const FIGURES: Record<Unit, (value: number) => string> = {
-  number: writerOf(null),
-  seconds: (value) => duration(value * 1e9),
-  bytes,
-  ratio: share,
-};
+export type SavedRule = Schemas['SavedRuleDefinition'];
 
 /** The values that a rule would compare now, and their unit if the result tells it. */
 async function currentValues(
   measure: Measure,
   minutes: number,
   signal: AbortSignal,
+  headers: object,
 ): Promise<{ values: number[]; unit?: Unit }> {
   if (measure.language === 'promql') {
-    const { data } = (await getJson('/api/v1/query', { query: measure.q }, signal)) as {
+    const { data } = (await getJson('/api/v1/query', { query: measure.q }, signal, headers)) as {
       data: { result: { value?: [number, string] }[] };
     };
     return { values: data.result.map(({ value }) => Number(value?.[1])).filter(Number.isFinite) };
   }
   const q = measure.isCount ? `${measure.q || '*'} | stats count()` : measure.q;
   const end = Date.now();
-  const response = await table(measure.language, { q, range: { start: end - minutes * 60_000, end } }, signal);
+  const range = rangeParams({ start: end - minutes * 60_000, end });
+  const response = await get(`/api/v1/${measure.language}/query`, { q, ...range, limit: ALERTS_MAX }, signal, headers);
   const amounts = ('rows' in response ? (response.rows as unknown[][]) : []).flatMap(
     (row) => amountOf(row.at(-1)) ?? [],
   );
@@ -130,49 +120,99 @@ function describe(values: number[], unit: Unit): string {
   return values.length === 1 ? text().now(most) : text().nowSeveral(least, most, count(values.length));
 }
 
+/** For a new rule on a chart. */
 export function AlertDialog({
   chart,
   service: given,
-  perMinute,
-  beforePerMinute,
-  heading,
-  close,
+  ...rest
 }: ChartAlertProps & { heading: string; close: () => void }) {
   // The chart may be refreshed behind the dialog.
   const measures = useMemo(() => measuresOf(chart), []);
+  const services = chart.language === 'promql' ? [] : servicesIn(chart.query);
+  const service = given ?? (services.length === 1 ? services.join('') : '');
+  // The same query may get an alert in each environment, and names are unique.
+  const title = asName(environment.value ? `[${environment.value}] ${chart.title}` : chart.title);
+  return <RuleDialog {...rest} measures={measures} service={service} title={title} />;
+}
+
+/** For a saved rule, whose query can be changed too. */
+export function EditAlertDialog({ saved, ...rest }: Pick<RuleDialogProps, 'heading' | 'close'> & { saved: SavedRule }) {
+  const { name, signal, service = '', unit = 'number' } = saved.rule;
+  const [q, setQuery] = useState(saved.rule.q);
+  const language = signal === 'metrics' ? 'promql' : signal;
+  const isCount = language !== 'promql' && pipes(q).query.trim() === q.trim();
+  // Another search may measure something else.
+  const keepsUnit = language === 'promql' || q === saved.rule.q;
+  const measure: Measure = { name, language, q, isCount, unit: isCount ? 'number' : keepsUnit ? unit : 'unknown' };
+  return <RuleDialog {...rest} measures={[measure]} service={service} title={name} saved={saved} setQuery={setQuery} />;
+}
+
+interface RuleDialogProps extends IncidentRates {
+  heading: string;
+  /** Gets the name of a saved rule that was changed. */
+  close: (name?: string) => void;
+  measures: Measure[];
+  service: string;
+  /** The name that the form begins with. */
+  title: string;
+  /** The rule to change. It has its own environment, whichever is selected. */
+  saved?: SavedRule;
+  setQuery?: (q: string) => void;
+}
+
+/** The usual choices, and the one of a rule that a script has saved. */
+const withChoice = (usual: number[], chosen: number) => [...new Set([...usual, chosen])].sort((a, b) => a - b);
+
+function RuleDialog({
+  heading,
+  close,
+  measures,
+  service,
+  title,
+  saved,
+  setQuery,
+  perMinute,
+  beforePerMinute,
+}: RuleDialogProps) {
+  const old = saved?.rule;
+  const written = old && typedOf(old.above ?? old.below ?? 0, old.unit ?? 'number');
   const [measured, setMeasured] = useState(0);
   const measure = measures[measured] as Measure;
   const isPromql = measure.language === 'promql';
-  const services = isPromql ? [] : servicesIn(chart.query);
-  const service = given ?? (services.length === 1 ? services.join('') : '');
-  // The same query may get an alert in each environment, and names are unique.
-  const [name, setName] = useState(asName(environment.value ? `[${environment.value}] ${chart.title}` : chart.title));
-  const [direction, setDirection] = useState<(typeof DIRECTIONS)[number]>('above');
-  const [typed, setTyped] = useState<string | null>(null);
-  const [symbol, setSymbol] = useState<string | null>(null);
-  const [minutes, setMinutes] = useState(5);
-  const [pending, setPending] = useState(isPromql ? 5 : 0);
+  const [name, setName] = useState(title);
+  const [direction, setDirection] = useState<(typeof DIRECTIONS)[number]>(
+    typeof old?.below === 'number' ? 'below' : 'above',
+  );
+  const [typed, setTyped] = useState(written?.typed);
+  const [symbol, setSymbol] = useState(written?.symbol);
+  const [minutes, setMinutes] = useState(old?.window_minutes ?? 5);
+  const [pending, setPending] = useState(old?.for_minutes ?? (isPromql ? 5 : 0));
   const [previewed, setPreviewed] = useState('');
-  const [state, setState] = useState<'new' | 'saving' | 'saved' | ApiError>('new');
+  const [isSaved, setSaved] = useState(false);
+  const change = useChange();
 
-  const current = useLoad(`${measure.q} ${minutes}`, (signal) => currentValues(measure, minutes, signal));
+  const current = useLoad(`${measure.q} ${minutes}`, (signal) =>
+    currentValues(measure, minutes, signal, saved ? UNLIMITED : {}),
+  );
   const found = current.isLoading || current.error ? undefined : current.value;
   // A window without values must not take the unit away from a threshold that has been typed.
-  const seenUnits = useRef(new Map<Measure, Unit>()).current;
-  if (found?.unit) seenUnits.set(measure, found.unit);
-  const known = measure.unit === 'unknown' ? seenUnits.get(measure) : measure.unit;
-  const scales = SCALES.filter(({ unit }) => (known ? unit === known : unit !== 'ratio'));
-  const scale = scales.find((one) => one.symbol === symbol) ?? (scales[0] as (typeof SCALES)[number]);
-  const threshold = typed ?? (measure.isCount ? String(suggested(minutes, perMinute, beforePerMinute)) : '');
-  const q = isPromql ? measure.q : inEnvironment(measure.q);
+  const seenUnits = useRef(new Map<string, Unit>()).current;
+  if (found?.unit) seenUnits.set(measure.q, found.unit);
+  const known = measure.unit === 'unknown' ? seenUnits.get(measure.q) : measure.unit;
+  const scales = scalesOf(known);
+  const scale = scales.find((one) => one.symbol === symbol) ?? scales[0];
+  // No count is below 0, and below 1 means that nothing matches.
+  const suggestion = direction === 'below' ? 1 : suggested(minutes, perMinute, beforePerMinute);
+  const threshold = typed ?? (measure.isCount ? String(suggestion) : '');
+  const q = isPromql || saved ? measure.q : inEnvironment(measure.q);
   const signal = measure.language === 'promql' ? 'metrics' : measure.language;
   const condition = {
     signal,
     q,
-    [direction]: Number((Number(threshold) * scale.factor).toPrecision(15)),
+    [direction]: thresholdOf(threshold, scale),
     unit: scale.unit,
     for_minutes: pending,
-    ...(isPromql ? { environment: environment.value } : { window_minutes: minutes }),
+    ...(isPromql ? { environment: old ? old.environment : environment.value } : { window_minutes: minutes }),
   };
   const conditionKey = JSON.stringify(condition);
   const preview = useLoad(previewed === conditionKey ? conditionKey : null, async (stop) => {
@@ -185,16 +225,24 @@ export function AlertDialog({
   ).value;
   const save = (event: Event) => {
     event.preventDefault();
-    setState('saving');
-    post('/api/v1/rules/saved/add', { ...condition, name, service }).then(() => setState('saved'), setState);
+    const rule = { ...condition, name, service };
+    change.run(async () => {
+      if (saved) await post('/api/v1/rules/saved/change', { name: title, saved_at: saved.saved_at, rule });
+      else await post('/api/v1/rules/saved/add', rule);
+      noteRuleChange();
+      if (saved) close(name.trim());
+      else setSaved(true);
+    });
   };
   const about = (rate = 0) => String(Math.round(rate * minutes));
   return (
-    <FormDialog title={heading} close={close}>
-      <p>
-        {text().of[measure.language]} {q ? <code>{q}</code> : text().all[measure.language]}
-      </p>
-      {state === 'saved' ? (
+    <FormDialog title={heading} close={() => close()}>
+      {!saved && (
+        <p>
+          {text().of[measure.language]} {q ? <code>{q}</code> : text().all[measure.language]}
+        </p>
+      )}
+      {isSaved ? (
         <p role="status">
           <b>{text().saved}</b> <a href={href('/alerts', { rule: name.trim() })}>{text().show}</a>
         </p>
@@ -204,6 +252,19 @@ export function AlertDialog({
             {text().name}
             <input required maxLength={NAME_MAX} value={name} onInput={(event) => setName(event.currentTarget.value)} />
           </label>
+          {saved && name.trim() !== title && <p class="whole">{text().renamed}</p>}
+          {setQuery && (
+            <label class="whole">
+              {text().query}
+              <textarea
+                required
+                rows={2}
+                spellcheck={false}
+                defaultValue={old?.q}
+                onChange={(event) => setQuery(event.currentTarget.value)}
+              />
+            </label>
+          )}
           {measures.length > 1 && (
             <Choice
               isWhole
@@ -237,7 +298,7 @@ export function AlertDialog({
                 label={text().unit}
                 values={scales.map((one) => one.symbol)}
                 value={scale.symbol}
-                nameOf={(one) => one || text().noUnit}
+                nameOf={scaleName}
                 choose={setSymbol}
               />
             )}
@@ -245,7 +306,7 @@ export function AlertDialog({
           {!isPromql && (
             <Choice
               label={text().within}
-              values={WINDOWS}
+              values={withChoice(WINDOWS, minutes)}
               value={minutes}
               nameOf={text().minutes}
               choose={setMinutes}
@@ -253,7 +314,7 @@ export function AlertDialog({
           )}
           <Choice
             label={text().pending}
-            values={PENDING_PERIODS}
+            values={withChoice(PENDING_PERIODS, pending)}
             value={pending}
             nameOf={(one) => (one ? text().minutes(one) : text().atOnce)}
             choose={setPending}
@@ -291,8 +352,8 @@ export function AlertDialog({
               />
             )}
           </div>
-          <FormError state={preview.error ?? (state === 'new' ? current.error : state)} />
-          <button type="submit" class="act" disabled={state === 'saving'}>
+          <FormError error={change.error ?? preview.error ?? current.error} />
+          <button type="submit" class="act" disabled={change.isBusy}>
             {text().save}
           </button>
         </form>

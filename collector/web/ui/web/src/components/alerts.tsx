@@ -7,6 +7,7 @@ import { carried, now } from '../frame/range';
 import { href } from '../frame/router';
 import { texts } from '../frame/texts';
 import { dateTime } from '../frame/time';
+import { describeAlert } from '../lib/alerts';
 
 const text = texts({
   en: {
@@ -18,9 +19,15 @@ const text = texts({
 
 const SHOWN = 5;
 const REFRESH_MS = 15_000;
+const EVALUATION_MS = 1_500;
 
 /** Counts the changes that this page made to silences and rules, so that all views of alerts load again. */
 export const alertChanges = signal(0);
+
+/** Makes all views of alerts load again, at once and when the server has evaluated the changed rule. */
+export function noteRuleChange(): void {
+  for (const delay of [0, EVALUATION_MS]) setTimeout(() => alertChanges.value++, delay);
+}
 
 /** A key that changes whenever alerts should be loaded again. A hidden tab does not poll. */
 export function useAlertsKey(): string {
@@ -56,13 +63,13 @@ export function Alerts({ service }: { service?: string }) {
     <>
       {brief?.alerts
         .filter(({ state }) => state === 'firing')
-        .map(({ id, name, annotations, since }) => (
+        .map(({ id, name, annotations, labels, since }) => (
           <div key={id} class="finding calmly">
             <p>
               <a href={href('/alerts', { ...carried(), open: id, rule: name })}>
                 <b>{name}</b>
               </a>{' '}
-              {annotations.summary ?? ''} · {text().since(dateTime(Date.parse(since)))}
+              {describeAlert({ annotations, labels })} · {text().since(dateTime(Date.parse(since)))}
             </p>
           </div>
         ))}

@@ -37,18 +37,20 @@ export interface ChartAlertProps extends IncidentRates {
   chart: ChartDescription;
   /** Becomes the alert's label `service`. By default it is the one service that a search is limited to. */
   service?: string | undefined;
+  /** Of the button, where "Create alert" would not say on what. */
+  label?: string | undefined;
 }
 
-export function CreateChartAlert(props: ChartAlertProps) {
+export function CreateChartAlert({ label = text().open, ...props }: ChartAlertProps) {
   const [isOpen, setOpen] = useState(false);
   const { value: dialog, error } = useLoad(isOpen ? 'alert' : null, () => import('./alert-dialog'));
   if (isFile) return null;
   return (
     <>
       <button type="button" class="act tell-me" aria-haspopup="dialog" onClick={() => setOpen(true)}>
-        {text().open}
+        {label}
       </button>
-      {isOpen && dialog && <dialog.AlertDialog {...props} heading={text().open} close={() => setOpen(false)} />}
+      {isOpen && dialog && <dialog.AlertDialog {...props} heading={label} close={() => setOpen(false)} />}
       {error && <LoadFailure />}
     </>
   );

@@ -1,7 +1,7 @@
 // A modal dialog with a heading and a Close button, and the error of the change that its form makes.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import { ApiError } from '../api/client';
+import type { ApiError } from '../api/client';
 import { texts } from '../frame/texts';
 import { translated } from '../lib/error-messages';
 import './create-alert.css';
@@ -37,10 +37,10 @@ export function FormDialog({ title, close, children }: FormDialogProps) {
   );
 }
 
-/** Shows nothing unless the state of a form is an error. */
-export function FormError({ state }: { state: unknown }) {
-  if (!(state instanceof ApiError)) return null;
-  const lines = state.isSilence ? [text().silent] : state.message.split('\n').map(translated);
+/** The error of a form's change, or of what the form has to load. */
+export function FormError({ error }: { error: ApiError | undefined }) {
+  if (!error) return null;
+  const lines = error.isSilence ? [text().silent] : error.message.split('\n').map(translated);
   return (
     <div class="whole" role="alert">
       {lines.map((line, index) => (

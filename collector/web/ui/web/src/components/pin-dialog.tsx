@@ -1,12 +1,13 @@
 // Pins a chart or a table to a new or existing dashboard.
 import { useState } from 'preact/hooks';
-import { environment, type ApiError } from '../api/client';
+import { environment } from '../api/client';
 import { environmentName } from '../frame/environment';
 import { useLoad } from '../frame/load';
 import { range, since } from '../frame/range';
 import { texts } from '../frame/texts';
 import { alterDashboard, asSince, dashboardHref, listDashboards, type Dashboard } from '../lib/dashboards';
 import { asName, NAME_MAX, panelOf, type ChartDescription, type Kind } from '../lib/panels';
+import { useChange } from './change';
 import { FormDialog, FormError } from './form-dialog';
 
 const text = texts({
@@ -71,7 +72,7 @@ export function PinDialog({ chart, otherKinds, close }: PinDialogProps) {
   // Null until the user chooses, and empty for a new dashboard.
   const [chosen, choose] = useState<string | null>(null);
   const [newName, setNewName] = useState('');
-  const [state, setState] = useState<'new' | 'saving' | ApiError>('new');
+  const change = useChange();
   const [pinned, setPinned] = useState<Dashboard>();
   // The one that was changed last is probably the one that is being built.
   const usual = writable.toSorted((a, b) => Date.parse(b.changed_at ?? '') - Date.parse(a.changed_at ?? ''))[0];
@@ -79,16 +80,17 @@ export function PinDialog({ chart, otherKinds, close }: PinDialogProps) {
   const kinds = [...new Set([chart.kind, ...otherKinds])];
   const pin = (event: Event) => {
     event.preventDefault();
-    setState('saving');
     const name = target?.name ?? asName(newName);
     const { start, end } = range();
-    alterDashboard('pin', {
+    const request = {
       name,
+      target: target ? 'existing' : 'new',
       panel: { ...panelOf({ ...chart, title }, kind), width: WIDE_KINDS.includes(kind) ? 12 : 6 },
       // Two fixed moments say nothing about the range that the dashboard needs tomorrow.
       since: since() ? asSince(end - start) : null,
       environment: environment.value,
-    }).then(({ dashboard }) => setPinned(dashboard), setState);
+    };
+    change.run(async () => setPinned((await alterDashboard('pin', request)).dashboard));
   };
   return (
     <FormDialog title={text().heading} close={close}>
@@ -149,8 +151,8 @@ export function PinDialog({ chart, otherKinds, close }: PinDialogProps) {
           {target?.environment && target.environment !== environment.value && (
             <p class="whole">{text().otherEnvironment(environmentName(target.environment))}</p>
           )}
-          <FormError state={state === 'new' ? list.error : state} />
-          <button type="submit" class="act" disabled={state === 'saving' || list.isLoading}>
+          <FormError error={change.error ?? list.error} />
+          <button type="submit" class="act" disabled={change.isBusy || list.isLoading}>
             {text().pin}
           </button>
         </form>

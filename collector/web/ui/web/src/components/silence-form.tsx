@@ -1,13 +1,24 @@
 // The form that creates a silence: from now on, at a later time, or every week.
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { post, type ApiError } from '../api/client';
+import { ApiError, get, post, type Schemas } from '../api/client';
 import { keep, kept } from '../frame/kept';
-import { texts } from '../frame/texts';
-import { zone } from '../frame/time';
-import { translated } from '../lib/error-messages';
-import { DAYS, fromInput, nextMorning, parseMatchers, toInput, type Day } from '../lib/silences';
+import { plural, texts } from '../frame/texts';
+import { dateTime, zone } from '../frame/time';
+import {
+  DAYS,
+  fromInput,
+  nextMorning,
+  parseMatchers,
+  toInput,
+  unknownName,
+  type Day,
+  type Matcher,
+} from '../lib/silences';
 import { alertChanges } from './alerts';
+import { AuthorInput } from './author';
+import { ChangeError, useChange } from './change';
+import { Confirm } from './confirm';
 import './silence-form.css';
 
 export const silenceText = texts({
@@ -29,10 +40,13 @@ export const silenceText = texts({
     repeatUntil: 'Repeat until',
     reason: 'Reason',
     reasonHint: 'Add a note for your team',
-    name: 'Your name',
     create: 'Create silence',
+    unknown: (name: string) => `No rule is named “${name}”, so this silence would mute nothing until one is.`,
+    createAnyway: 'Create it anyway',
+    active: (end: string) => `Silenced until ${end}.`,
+    scheduled: (start: string, end: string) => `Silence scheduled from ${start} to ${end}.`,
+    matched: (count: number) => `It matches ${plural(count, 'alert')} at the moment.`,
     mayNot: 'You need the alerts scope to silence alerts.',
-    silent: 'The server is not responding. Try again.',
   },
   ko: {
     matchers: '대상 알림',
@@ -52,10 +66,14 @@ export const silenceText = texts({
     repeatUntil: '반복 종료',
     reason: '사유',
     reasonHint: '팀에 공유할 메모',
-    name: '이름',
     create: '음소거',
+    unknown: (name: string) =>
+      `“${name}” 이름의 규칙이 없어, 해당 규칙이 생기기 전에는 아무 알림도 음소거되지 않습니다.`,
+    createAnyway: '그래도 만들기',
+    active: (end: string) => `${end}까지 음소거했습니다.`,
+    scheduled: (start: string, end: string) => `${start}부터 ${end}까지 음소거를 예약했습니다.`,
+    matched: (count: number) => `현재 일치하는 알림은 ${count}건입니다.`,
     mayNot: '알림을 음소거하려면 alerts 권한이 필요합니다.',
-    silent: '서버가 응답하지 않습니다. 다시 시도하세요.',
   },
 });
 const text = silenceText;
@@ -97,19 +115,36 @@ export function SilenceForm({ labels, caller, mayChange, onCreated, children }: 
   const [schedule, setSchedule] = useState(defaultSchedule);
   const [reason, setReason] = useState('');
   const [by, setBy] = useState(kept('author'));
-  const [state, setState] = useState<'idle' | 'busy' | 'malformed' | ApiError>('idle');
+  // Matchers that name no rule, which the user has to confirm.
+  const [doubtful, setDoubtful] = useState<{ matchers: Matcher[]; name: string }>();
+  const [added, setAdded] = useState<Schemas['AddedSilence']>();
+  const change = useChange();
   if (!mayChange) return <p class="hush">{text().mayNot}</p>;
+  const create = async (matchers: Pick<Matcher, 'name' | 'value'>[]) => {
+    if (!caller) keep('author', by.trim());
+    const response = await post('/api/v1/silences/add', { matchers, ...timesOf(timing, schedule), reason, by });
+    setAdded((await response.json()) as Schemas['AddedSilence']);
+    // Without a reason, another click makes no duplicate.
+    setReason('');
+    alertChanges.value += 1;
+    onCreated?.();
+  };
+  const createTyped = async () => {
+    const { rules } = await get('/api/v1/alerting', { limit: 0 });
+    const ruleNames = rules.map(({ name }) => name);
+    const matchers = parseMatchers(typed, ruleNames);
+    if (!matchers) throw new ApiError(0, text().malformed);
+    const name = unknownName(matchers, ruleNames);
+    if (name === undefined) await create(matchers);
+    else setDoubtful({ matchers, name });
+  };
   const submit = (event: Event) => {
     event.preventDefault();
-    const matchers = labels ? Object.entries(labels).map(([name, value]) => ({ name, value })) : parseMatchers(typed);
-    if (!matchers) return setState('malformed');
-    if (!caller) keep('author', by);
-    setState('busy');
-    post('/api/v1/silences/add', { matchers, ...timesOf(timing, schedule), reason, by }).then(() => {
-      setState('idle');
-      alertChanges.value += 1;
-      onCreated?.();
-    }, setState);
+    setAdded(undefined);
+    setDoubtful(undefined);
+    change.run(() =>
+      labels ? create(Object.entries(labels).map(([name, value]) => ({ name, value }))) : createTyped(),
+    );
   };
   const alter = (changes: Partial<Schedule>) => setSchedule({ ...schedule, ...changes });
   return (
@@ -124,7 +159,10 @@ export function SilenceForm({ labels, caller, mayChange, onCreated, children }: 
             autocapitalize="off"
             placeholder={text().matchersHint}
             value={typed}
-            onInput={(event) => setTyped(event.currentTarget.value)}
+            onInput={(event) => {
+              setTyped(event.currentTarget.value);
+              setDoubtful(undefined);
+            }}
           />
         </label>
       )}
@@ -148,28 +186,33 @@ export function SilenceForm({ labels, caller, mayChange, onCreated, children }: 
           onInput={(event) => setReason(event.currentTarget.value)}
         />
       </label>
-      {!caller && (
-        <input
-          class="author"
-          required
-          maxLength={100}
-          aria-label={text().name}
-          placeholder={text().name}
-          value={by}
-          onInput={(event) => setBy(event.currentTarget.value)}
-        />
-      )}
+      {!caller && <AuthorInput value={by} set={setBy} />}
       {children}
-      <button type="submit" disabled={state === 'busy'}>
+      <button type="submit" disabled={change.isBusy}>
         {text().create}
       </button>
-      {state !== 'idle' && state !== 'busy' && (
-        <span class="error-text" role="alert">
-          <b>{state === 'malformed' ? text().malformed : translated(state.message) || text().silent}</b>
-        </span>
+      <ChangeError error={change.error} />
+      {doubtful && (
+        <Confirm
+          question={text().unknown(doubtful.name)}
+          yes={text().createAnyway}
+          run={() => create(doubtful.matchers)}
+          close={() => setDoubtful(undefined)}
+        />
       )}
+      <span class="added" role="status">
+        {added && confirmationOf(added)}
+      </span>
     </form>
   );
+}
+
+function confirmationOf({ period, alerts }: Schemas['AddedSilence']): string {
+  const minute = (time: string) => dateTime(Date.parse(time)).slice(0, -3);
+  const times = period.is_active
+    ? text().active(minute(period.end))
+    : text().scheduled(minute(period.start), minute(period.end));
+  return `${times} ${text().matched(alerts)}`;
 }
 
 /** Two hours from the next full hour, or the night to Sunday for a year. */

@@ -4,10 +4,7 @@ import { language } from '../frame/texts';
 
 const KOREAN: [english: string, korean: string][] = [
   // The runtime of a service
-  [
-    'give the name of a service; `outrigger services` lists them',
-    '서비스 이름을 지정하세요. `outrigger services`로 목록을 볼 수 있습니다',
-  ],
+  ['give the name of a service', '서비스 이름을 지정하세요'],
   // A comparison
   [
     'nothing is selected; specify a query, a start or an end for the selection',
@@ -42,10 +39,40 @@ const KOREAN: [english: string, korean: string][] = [
   ],
   // Incidents and exceptions
   [
-    'no open incident has this id; `outrigger incident list` shows the open ones',
-    '이 ID의 진행 중인 인시던트가 없습니다. 이미 끝났을 수 있습니다',
+    'no open incident has this id; it may have ended meanwhile',
+    '이 ID의 진행 중인 인시던트가 없습니다. 그사이 끝났을 수 있습니다',
   ],
-  ['no incident has this id; `outrigger incident list` shows the ids', '이 ID의 인시던트가 없습니다'],
+  ['this incident is already open', '이미 진행 중인 인시던트입니다'],
+  [
+    'this incident has recovered; it opens again by itself if the problem returns',
+    '이미 복구된 인시던트입니다. 문제가 재발하면 자동으로 다시 열립니다',
+  ],
+  ['the same problem is already open as the incident {}', '같은 문제가 이미 인시던트 {}에서 진행 중입니다'],
+  [
+    'a tenant can have at most {} open incidents; close one first',
+    '인시던트는 {}건까지 열어 둘 수 있습니다. 먼저 하나를 종료하세요',
+  ],
+  [
+    'someone else has changed this rule, so your change was not saved; open it again',
+    '다른 사용자가 이 규칙을 변경해 저장하지 못했습니다. 다시 열어 주세요',
+  ],
+  [
+    'this value is never below 0, so the alert would never fire; to notice that nothing matches, use below 1',
+    '이 값은 0 미만이 될 수 없어 알림이 발생하지 않습니다. 일치하는 항목이 없을 때 알림을 받으려면 1 미만으로 설정하세요',
+  ],
+  [
+    'this value is never negative, so the alert would never end; use a threshold of at least 0',
+    '이 값은 음수가 될 수 없어 알림이 해소되지 않습니다. 임계값을 0 이상으로 설정하세요',
+  ],
+  [
+    'no alert can meet all matchers for the label {}; quote a value that has spaces, or use =~ for alternatives',
+    '{} 레이블의 조건을 모두 만족하는 알림은 있을 수 없습니다. 공백이 있는 값은 따옴표로 묶고, 여러 값 중 하나는 =~로 지정하세요',
+  ],
+  [
+    'no metrics of the {} {} in this time range; check its name, or choose another range',
+    '이 범위에는 {1}의 메트릭이 없습니다. 이름을 확인하거나 범위를 바꿔 보세요',
+  ],
+  ['no incident has this id; it may have been deleted', '이 ID의 인시던트가 없습니다. 삭제되었을 수 있습니다'],
   ['a note must have 1 to {} characters and no control characters', '메모는 제어 문자 없이 1~{}자로 입력하세요'],
   ['an incident can have at most {} notes', '메모는 인시던트당 {}개까지 남길 수 있습니다'],
   [

@@ -1,7 +1,7 @@
 // What pages write and read in the text of a query about a histogram: its heatmap, its unit, and the search for its spans.
 import { bytes, duration, short } from '../frame/figures';
 import { distance } from '../frame/range';
-import { condition } from './query-syntax';
+import { condition, IS_REQUEST } from './query-syntax';
 import type { Labels } from './lines';
 
 const SPANS = 'traces_spanmetrics_latency';
@@ -11,8 +11,6 @@ const SERVICE_LABELS = new Map([
   ['traces_service_graph_request_server_seconds', 'server'],
   ['traces_service_graph_request_client_seconds', 'client'],
 ]);
-/** Work without a parent is a request, but a call is not. */
-const IS_REQUEST = '(kind=server OR kind=consumer OR NOT (parent_span_id:* OR kind=client OR kind=producer))';
 const SELECTOR = String.raw`([a-zA-Z_:][\w:]*)(\{(?:"(?:[^"\\]|\\.)*"|[^"}])*\})?`;
 const WHOLE = new RegExp(String.raw`^\s*${SELECTOR}\s*$`);
 const RANGED = new RegExp(String.raw`${SELECTOR}\s*\[`, 'g');

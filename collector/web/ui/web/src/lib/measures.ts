@@ -1,11 +1,11 @@
 // What an alert on a chart can measure: each measure is a query with one value for each series or group.
 import { unitOf } from './histogram-queries';
-import type { ChartDescription, Language } from './panels';
+import type { ChartDescription, Language, Unit } from './panels';
 import { pipes } from './query-syntax';
 import { groupingOf, split, stagesOf } from './statistics';
 
 /** `unknown` is for a field that may hold numbers, durations or sizes. */
-export type MeasureUnit = 'number' | 'seconds' | 'bytes' | 'ratio' | 'unknown';
+export type MeasureUnit = Exclude<Unit, 'count'> | 'number' | 'unknown';
 
 export interface Measure {
   /** Tells it from the other measures of its chart. */
@@ -22,7 +22,10 @@ const STEP = '5m';
 const QUANTILES = [0.95, 0.5, 0.99];
 const UNITS: Record<string, MeasureUnit> = {
   bytes: 'bytes',
-  bytes_per_second: 'bytes',
+  bytes_per_second: 'bytes_per_second',
+  cores: 'cores',
+  milliseconds: 'milliseconds',
+  per_second: 'per_second',
   seconds: 'seconds',
   latency: 'seconds',
   ratio: 'ratio',

@@ -249,3 +249,6 @@ export function withField(input: string, name: string, other: string): string {
   }
   return out;
 }
+
+/** Selects the spans that count as requests. Work without a parent is one, but a call is not. */
+export const IS_REQUEST = '(kind=server OR kind=consumer OR NOT (parent_span_id:* OR kind=client OR kind=producer))';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { fromInput, matchersText, nextMorning, parseMatchers, toInput } from './silences';
+import { fromInput, matchersText, nextMorning, parseMatchers, toInput, unknownName } from './silences';
 
 test('matchers are read as people type them', () => {
   const read = (text: string) => {
@@ -12,6 +12,15 @@ test('matchers are read as people type them', () => {
   expect(parseMatchers('id=~"\\d+"')?.[0]?.value).toBe('\\d+');
   for (const malformed of ['', 'job=', '=cart', 'job="cart', 'a=b=c', 'service:cart'])
     expect(read(malformed)).toBeNull();
+});
+
+test('the words of a name stay together, and a name that no rule has is noticed', () => {
+  const rules = ['Backlog high', 'pay: errors, p95=slow'];
+  const read = (text: string) => parseMatchers(text, rules) ?? [];
+  expect(matchersText(read('Backlog high topic=orders'))).toBe('alertname="Backlog high", topic="orders"');
+  expect(matchersText(read('pay: errors, p95=slow'))).toBe('alertname="pay: errors, p95=slow"');
+  const unknown = ['Backlog high', 'Incident', 'alertname=~B.*', 'Backlog hihg', 'route=GET /a'];
+  expect(unknown.flatMap((text) => unknownName(read(text), rules) ?? [])).toEqual(['Backlog hihg', '/a']);
 });
 
 test('a silence until the morning ends at the next 09:00 of the zone', () => {

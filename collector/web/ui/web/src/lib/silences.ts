@@ -11,9 +11,16 @@ export type Day = (typeof DAYS)[number];
 /** One matcher or alert name, and the separator after it. */
 const TERM = /^(?:([^\s,=!~"]+)\s*(=~|!~|!=|=)\s*)?("(?:[^"\\]|\\.)*"|[^\s,="]+)(?:[\s,]+|$)/;
 
-/** Reads `DiskFull instance=db-1, job=~"c.*"`. A term without an operator is the name of an alert. Null if it is malformed. */
-export function parseMatchers(text: string): Matcher[] | null {
+/**
+ * Reads `Disk full instance=db-1, job=~"c.*"`. Words without an operator are the name of an alert. Null if it is malformed.
+ * A text that is one of `ruleNames` is that name, whatever characters it has.
+ */
+export function parseMatchers(text: string, ruleNames: string[] = []): Matcher[] | null {
+  if (ruleNames.includes(text.trim()))
+    return [{ name: 'alertname', value: text.trim(), isRegex: false, isEqual: true }];
   const matchers: Matcher[] = [];
+  // The name that a further word would continue.
+  let unfinished: Matcher | undefined;
   let rest = text.trim().replace(/^\{\s*(.*)\}$/, '$1');
   while (rest !== '') {
     const found = TERM.exec(rest);
@@ -21,15 +28,30 @@ export function parseMatchers(text: string): Matcher[] | null {
     const [term, name = 'alertname', operator = '=', value = ''] = found;
     // `service:cart` is the syntax of a search. As the name of an alert, it would silence nothing.
     if (!found[1] && /^[^"]*:/.test(value)) return null;
-    matchers.push({
-      name,
-      value: value.startsWith('"') ? unquote(value) : value,
-      isRegex: operator.endsWith('~'),
-      isEqual: operator.startsWith('='),
-    });
+    const isWord = !found[1] && !value.startsWith('"');
+    if (isWord && unfinished) {
+      unfinished.value += ` ${value}`;
+    } else {
+      matchers.push({
+        name,
+        value: value.startsWith('"') ? unquote(value) : value,
+        isRegex: operator.endsWith('~'),
+        isEqual: operator.startsWith('='),
+      });
+    }
+    unfinished = isWord && !term.includes(',') ? matchers.at(-1) : undefined;
     rest = rest.slice(term.length);
   }
   return matchers.length > 0 ? matchers : null;
+}
+
+/** The alerts that Outrigger raises without a rule. */
+const BUILT_IN_ALERTS = ['Incident', 'IncidentsMayBeMissed'];
+
+/** The name that matchers require of an alert, if no rule has it. */
+export function unknownName(matchers: Matcher[], ruleNames: string[]): string | undefined {
+  const names = matchers.filter((matcher) => matcher.name === 'alertname' && operatorOf(matcher) === '=');
+  return names.map(({ value }) => value).find((name) => !ruleNames.includes(name) && !BUILT_IN_ALERTS.includes(name));
 }
 
 /** Backslashes that escape neither a quote nor a backslash stay, for regular expressions. */

@@ -1,6 +1,6 @@
 // An open alert or rule: all that is needed to act on it.
 import { Fragment } from 'preact';
-import { useMemo, useState } from 'preact/hooks';
+import { useMemo } from 'preact/hooks';
 import { withPrefix } from '../../api/prefix';
 import { duration } from '../../frame/figures';
 import { useKeys } from '../../frame/keys';
@@ -9,14 +9,14 @@ import { carried, range, toIncident } from '../../frame/range';
 import { href } from '../../frame/router';
 import { dateTime, written, zone } from '../../frame/time';
 import { Chart } from '../../components/chart';
-import { Confirm } from '../../components/confirm';
 import { CopyText } from '../../components/copy-text';
 import { findings } from '../../lib/findings';
 import { pipes } from '../../lib/query-syntax';
 import { ErrorNotice } from '../../components/error-notice';
 import { toFault, toService } from '../../components/finding-text';
-import { alter, runbookOf, type Alert, type Alerting, type Curves, type Rule } from './calls';
+import { runbookOf, type Alert, type Alerting, type Curves, type Rule } from './calls';
 import { isBeyond, limitOf, writerOf } from '../../lib/limit';
+import { EditRule, RemoveRule } from './saved-rule';
 import { SilenceAlert, when } from './silence';
 import { text } from './texts';
 import { Would } from '../../components/would';
@@ -114,9 +114,14 @@ export function Detail({
             </li>
           )}
           {rule.saved && all.may_change && (
-            <li>
-              <Remove name={rule.name} />
-            </li>
+            <>
+              <li>
+                <EditRule name={rule.name} />
+              </li>
+              <li>
+                <RemoveRule name={rule.name} />
+              </li>
+            </>
           )}
         </ul>
         {Object.entries(annotations)
@@ -134,10 +139,10 @@ export function Detail({
         <p>
           {alert?.sent_by && text().sentBy(alert.sent_by)}
           {alert?.deliveries?.length === 0 && text().nowhere}
-          {alert?.deliveries?.map(({ receiver, state, sent_seconds_ago: ago, reason }) => (
+          {alert?.deliveries?.map(({ receiver, state, sent_at, reason }) => (
             <Fragment key={receiver}>
               <span class={state === 'failing' || state === 'refused' ? 'wrong' : undefined}>
-                {text().delivery[state](receiver, dateTime(Date.now() - (ago ?? 0) * 1000))}
+                {text().delivery[state](receiver, sent_at ? dateTime(Date.parse(sent_at)) : '')}
               </span>{' '}
               {reason && `(${reason}) `}
             </Fragment>
@@ -178,24 +183,5 @@ function Plot({ rule, curves: { times, lines } }: { rule: Rule; curves: Curves }
       colours={drawn.map((_, index) => (index < lines.length ? 'calm-cap' : 'error-fill'))}
       limit={limit ? { value: limit.value, text: text().limit(figure(limit.value)) } : undefined}
     />
-  );
-}
-
-function Remove({ name }: { name: string }) {
-  const [isAsking, setAsking] = useState(false);
-  return (
-    <div>
-      <button type="button" aria-expanded={isAsking} onClick={() => setAsking(!isAsking)}>
-        {text().remove}
-      </button>
-      {isAsking && (
-        <Confirm
-          question={text().removeQuestion(name)}
-          yes={text().reallyRemove}
-          run={() => alter('rules/saved/remove', { name })}
-          close={() => setAsking(false)}
-        />
-      )}
-    </div>
   );
 }

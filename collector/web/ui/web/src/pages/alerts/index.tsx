@@ -12,6 +12,7 @@ import { useAlertsKey } from '../../components/alerts';
 import { IncidentHeading, IncidentTable, useIncidents } from '../../components/incident-table';
 import { QueryBox } from '../../components/query-box';
 import { CopyText } from '../../components/copy-text';
+import { describeAlert, leadingAlert } from '../../lib/alerts';
 import { translated } from '../../lib/error-messages';
 import { ErrorNotice } from '../../components/error-notice';
 import { TimePicker } from '../../components/time-picker';
@@ -63,7 +64,7 @@ export default function Alerts() {
   // Receivers get the open incidents as alerts too.
   const incidents = useIncidents({ state: 'open', service, find, limit: OPEN_INCIDENTS_MAX });
   const openIncidents = incidents.value?.open ?? loaded.value?.all.open_incidents ?? 0;
-  const first = all?.alerts.find(({ state }) => state === 'firing');
+  const first = leadingAlert(all?.alerts.filter(({ state }) => state === 'firing') ?? [], incidents.rows);
   useTitle(first ? `${first.name} ${text().isFiring}` : text().title);
   const run = (words: string) => {
     refresh();
@@ -92,7 +93,7 @@ export default function Alerts() {
             )}
             {first && (
               <p>
-                {[first.annotations.summary, all.counts.firing > 1 && text().others(count(all.counts.firing - 1))]
+                {[describeAlert(first), all.counts.firing > 1 && text().others(count(all.counts.firing - 1))]
                   .filter(Boolean)
                   .join(' · ')}
               </p>

@@ -6,6 +6,7 @@ import { go, hrefWith } from '../../frame/router';
 import { dateTime } from '../../frame/time';
 import { curves, type Alert, type Alerting, type Curves, type Rule } from './calls';
 import { Detail } from './detail';
+import { groupOf } from '../../lib/alerts';
 import { isBeyond, limitOf, writerOf, type Limit } from '../../lib/limit';
 import { when, Why } from './silence';
 import { text } from './texts';
@@ -35,11 +36,10 @@ export function Row({ alert, rule, all, isOpen, hasCurve }: Listed) {
   const { slo } = rule.labels;
   const own = isOpen ? { open: null, rule: null, slo: null } : { open: alert?.id, rule: rule.name, slo };
   const address = hrefWith({ ...own, in: null, q: null });
-  const labels = Object.entries(alert?.labels ?? {})
-    .filter(([name]) => name !== 'alertname')
-    .map(([name, value]) => `${name}=${value}`)
-    .join(', ');
-  const summary = alert ? alert.annotations.summary || labels : (rule.error ?? (slo ? `SLO ${slo}` : rule.query));
+  const group = alert ? groupOf(alert) : '';
+  const summary = alert ? alert.annotations.summary || group : (rule.error ?? (slo ? `SLO ${slo}` : rule.query));
+  const { silences: ids = [] } = alert ?? rule;
+  const others = all.silences.filter((other) => other !== silence && ids.includes(other.id));
   const time = silence
     ? text().until(when(silence.period.end))
     : alert &&
@@ -57,7 +57,7 @@ export function Row({ alert, rule, all, isOpen, hasCurve }: Listed) {
         </a>
         <p title={summary}>
           {summary}
-          {alert?.annotations.summary && rule.alerts > 1 && <small> {labels}</small>}
+          {alert?.annotations.summary && group && <small> {group}</small>}
         </p>
         {alert && shown.value ? <Spark curves={shown.value} limit={limit} /> : <i />}
         <span>
@@ -72,6 +72,9 @@ export function Row({ alert, rule, all, isOpen, hasCurve }: Listed) {
         <span class="at">{time}</span>
       </div>
       {silence && <Why silence={silence} all={all} />}
+      {others.map((other) => (
+        <Why key={other.id} silence={other} all={all} hasTimes />
+      ))}
       {isOpen && <Detail alert={alert} rule={rule} all={all} curves={shown} />}
     </li>
   );

@@ -64,11 +64,13 @@ function timesText({ period, repeat, until }: Silence): string {
   return `${times} · ${text().repeats(days.length === DAYS.length ? '' : days.join(', '), hours, lastDay)}`;
 }
 
-export function Why({ silence, all }: { silence: Silence; all: Alerting }) {
+/** With `hasTimes`, it also says when the silence applies. */
+export function Why({ silence, all, hasTimes }: { silence: Silence; all: Alerting; hasTimes?: boolean }) {
   const { isBusy, run, error } = useChange();
   const { by, since, reason, repeat, period } = silence;
   return (
     <p class="remark why">
+      {hasTimes && <b>{text().silenceMark(timesText(silence))} </b>}
       {period.is_active && !repeat ? text().why(by, when(since), reason) : text().whyScheduled(by, reason)}{' '}
       {silence.made_in
         ? text().madeIn(silence.made_in)

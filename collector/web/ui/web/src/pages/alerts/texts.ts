@@ -43,6 +43,8 @@ export const text = texts({
     runbook: 'Runbook',
     service: (service: string) => `Service ${service}`,
     copy: 'Copy as text',
+    edit: 'Edit rule',
+    isGone: 'Someone else has deleted or renamed this rule.',
     remove: 'Delete rule',
     removeQuestion: (name: string) => `Delete the rule “${name}”? Its alerts end, even if the problem goes on.`,
     reallyRemove: 'Delete for everyone',
@@ -73,6 +75,7 @@ export const text = texts({
     scheduled: (start: string, end: string) => `scheduled from ${start} to ${end}`,
     repeats: (days: string, hours: string, lastDay: string) =>
       `repeats every ${days || 'day'} ${hours} until ${lastDay}`,
+    silenceMark: (times: string) => `Silence ${times},`,
     newSilence: 'New silence',
     end: 'Unsilence',
     endAll: 'End all occurrences',
@@ -126,6 +129,8 @@ export const text = texts({
     runbook: '런북',
     service: (service: string) => `${service} 서비스`,
     copy: '텍스트로 복사',
+    edit: '규칙 수정',
+    isGone: '다른 사용자가 이 규칙을 삭제했거나 이름을 바꿨습니다.',
     remove: '규칙 삭제',
     removeQuestion: (name: string) => `“${name}” 규칙을 삭제할까요? 문제가 계속되더라도 이 규칙의 알림은 종료됩니다.`,
     reallyRemove: '삭제 확인(모든 사용자에게 적용)',
@@ -157,6 +162,7 @@ export const text = texts({
     scheduled: (start: string, end: string) => `${start}부터 ${end}까지 예정`,
     repeats: (days: string, hours: string, lastDay: string) =>
       `${lastDay}까지 ${days ? `매주 ${days}` : '매일'} ${hours} 반복`,
+    silenceMark: (times: string) => `음소거 ${times},`,
     newSilence: '새 음소거',
     end: '음소거 해제',
     endAll: '반복 전체 해제',

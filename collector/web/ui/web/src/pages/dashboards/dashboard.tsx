@@ -6,14 +6,15 @@ import { spelled } from '../../frame/figures';
 import { carried, now, range, refresh, since, useAutoRefresh } from '../../frame/range';
 import { change, go, href, hrefOf, named, param } from '../../frame/router';
 import { useTitle } from '../../frame/title';
+import { ChangeError, dropRestOfDoubleClick } from '../../components/change';
 import { Confirm } from '../../components/confirm';
 import { ErrorNotice } from '../../components/error-notice';
-import { FormError } from '../../components/form-dialog';
 import { TimePicker } from '../../components/time-picker';
 import { asSince, defaultsOf, type ShownDashboard } from '../../lib/dashboards';
 import { CopyDialog, ExportDialog } from './dialogs';
-import { keysOf, useDashboard, type Editing } from './editing';
+import { useDashboard, type Editing } from './editing';
 import { HowToPin } from './index';
+import { keysOf } from './merge';
 import { PanelFrame } from './panel';
 import { NameInput } from './panel-controls';
 import { text } from './texts';
@@ -22,7 +23,7 @@ import './dashboards.css';
 export default function DashboardPage() {
   const name = named();
   const wantsEditing = param('edit') === '1';
-  // An editor is not interrupted. If another person changes the dashboard meanwhile, the next change is refused.
+  // An editor is not interrupted. If another person changes the dashboard meanwhile, the next change is merged with theirs.
   useAutoRefresh({ isLoading: wantsEditing });
   const editing = useDashboard(name, String(now.value));
   const { shown } = editing;
@@ -40,6 +41,10 @@ export default function DashboardPage() {
     setRefreshes(refreshes + 1);
   };
   const isEditing = wantsEditing && shown?.file === null;
+  const toggleEditing = () => {
+    dropRestOfDoubleClick();
+    change({ edit: isEditing ? null : '1' }, 'replace');
+  };
   const panels = shown && hasRange ? shown.dashboard.panels : [];
   const keys = keysOf(panels);
   return (
@@ -65,7 +70,7 @@ export default function DashboardPage() {
               {text().copy}
             </button>
             {!shown.file && (
-              <button type="button" class="act" onClick={() => change({ edit: isEditing ? null : '1' }, 'replace')}>
+              <button type="button" class="act" onClick={toggleEditing}>
                 {isEditing ? text().done : text().edit}
               </button>
             )}
@@ -74,7 +79,7 @@ export default function DashboardPage() {
       </div>
       {editing.loadError && <ErrorNotice error={editing.loadError} again={editing.reload} />}
       {shown && isEditing && <Settings shown={shown} editing={editing} />}
-      <div class="refused-change">{isEditing && <FormError state={editing.changeError} />}</div>
+      <Refusals editing={editing} />
       <p class="unseen" role="status">
         {announcement}
       </p>
@@ -100,6 +105,28 @@ export default function DashboardPage() {
   );
 }
 
+/** The edits that were not saved. They stay after editing has ended, and when the dashboard is gone. */
+function Refusals({ editing: { refusals, shown, change, discard } }: { editing: Editing }) {
+  return (
+    <div class="refused-change">
+      {refusals.map(({ edit, error }, index) => (
+        <p key={index} class="remark">
+          <b>{text().notSaved(edit.description)}</b>
+          <ChangeError error={error} />
+          {shown && (
+            <button type="button" class="act" onClick={() => void change(edit)}>
+              {text().saveAgain}
+            </button>
+          )}{' '}
+          <button type="button" class="act" onClick={() => discard(edit)}>
+            {text().discard}
+          </button>
+        </p>
+      ))}
+    </div>
+  );
+}
+
 /** The name of the dashboard, what it opens with, and its deletion. */
 function Settings({ shown: { dashboard, revision }, editing }: { shown: ShownDashboard; editing: Editing }) {
   const [isDeleting, setDeleting] = useState(false);
@@ -107,12 +134,25 @@ function Settings({ shown: { dashboard, revision }, editing }: { shown: ShownDas
   const current = { since: since() ? asSince(end - start) : dashboard.since, environment: environment.value };
   const isCurrent =
     (since() === dashboard.since || current.since === dashboard.since) && current.environment === dashboard.environment;
-  const rename = async (name: string) => {
-    if (await editing.change(() => ({ settings: { name } })))
-      go(hrefOf('/dashboard', name, { ...carried(), edit: '1' }), 'replace');
-  };
+  const rename = (name: string) =>
+    editing.change({
+      description: text().edits.rename(dashboard.name, name),
+      make: () => ({ settings: { name } }),
+      onSaved: () => {
+        // The name is also saved by a click that leaves the page.
+        if (named() === dashboard.name)
+          go(hrefOf('/dashboard', name, { ...carried(), edit: param('edit') }), 'replace');
+      },
+    });
+  const keepView = () => editing.change({ description: text().keepView, make: () => ({ settings: current }) });
   const remove = async () => {
-    await post('/api/v1/dashboards/remove', { name: dashboard.name, revision }, undefined, UNLIMITED);
+    try {
+      await post('/api/v1/dashboards/remove', { name: dashboard.name, revision }, undefined, UNLIMITED);
+    } catch (thrown) {
+      // The next attempt is about the version that the user then sees.
+      editing.reload();
+      throw thrown;
+    }
     go(href('/dashboards'), 'replace');
   };
   return (
@@ -124,7 +164,7 @@ function Settings({ shown: { dashboard, revision }, editing }: { shown: ShownDas
         <span>
           {text().opens(spelled(dashboard.since), environmentName(dashboard.environment))}{' '}
           {!isCurrent && (
-            <button type="button" class="act" onClick={() => void editing.change(() => ({ settings: current }))}>
+            <button type="button" class="act" onClick={() => void keepView()}>
               {text().keepView}
             </button>
           )}

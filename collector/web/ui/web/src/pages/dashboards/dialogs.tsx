@@ -1,8 +1,9 @@
 // The dialogs that copy and export a dashboard.
 import { useState } from 'preact/hooks';
-import { get, UNLIMITED, type ApiError } from '../../api/client';
+import { get, UNLIMITED } from '../../api/client';
 import { useLoad } from '../../frame/load';
 import { go } from '../../frame/router';
+import { useChange } from '../../components/change';
 import { FormDialog, FormError } from '../../components/form-dialog';
 import { saveFile } from '../../lib/csv';
 import { alterDashboard, dashboardHref } from '../../lib/dashboards';
@@ -17,14 +18,14 @@ interface DialogProps {
 
 export function CopyDialog({ name, close }: DialogProps) {
   const [to, setTo] = useState(asName(text().copyOf(name)));
-  const [state, setState] = useState<'new' | 'saving' | ApiError>('new');
+  const change = useChange();
   const copy = (event: Event) => {
     event.preventDefault();
-    setState('saving');
-    alterDashboard('copy', { name, to: asName(to) }).then(({ dashboard }) => {
+    change.run(async () => {
+      const { dashboard } = await alterDashboard('copy', { name, to: asName(to) });
       close();
       go(dashboardHref(dashboard));
-    }, setState);
+    });
   };
   return (
     <FormDialog title={text().copyHeading} close={close}>
@@ -33,8 +34,8 @@ export function CopyDialog({ name, close }: DialogProps) {
           {text().copyName}
           <input required maxLength={NAME_MAX} value={to} onInput={(event) => setTo(event.currentTarget.value)} />
         </label>
-        <FormError state={state} />
-        <button type="submit" class="act" disabled={state === 'saving'}>
+        <FormError error={change.error} />
+        <button type="submit" class="act" disabled={change.isBusy}>
           {text().copy}
         </button>
       </form>
@@ -55,7 +56,7 @@ export function ExportDialog({ name, close }: DialogProps) {
       .toLowerCase() || 'dashboard';
   return (
     <FormDialog title={text().exportHeading} close={close}>
-      <FormError state={error} />
+      <FormError error={error} />
       {yaml && grafana && (
         <>
           <p>

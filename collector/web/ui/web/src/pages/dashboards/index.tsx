@@ -121,7 +121,7 @@ function Import({ children }: { children: string | undefined }) {
         )}
         <input ref={input} type="file" accept=".yaml,.yml" hidden onChange={choose} />
       </div>
-      <FormError state={error} />
+      <FormError error={error} />
       {conflicting && (
         <Confirm
           question={text().overwrite(conflicting.name)}

@@ -1,8 +1,9 @@
 // The controls that rename, move, resize and remove a panel.
-import { useEffect, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import { Confirm } from '../../components/confirm';
 import { asName, NAME_MAX, type Panel } from '../../lib/panels';
-import { keysOf, type Change, type Editing } from './editing';
+import type { Editing } from './editing';
+import { keysOf, positionOf, type Change } from './merge';
 import { text } from './texts';
 
 /** The media type under which a dragged panel carries its key. */
@@ -23,26 +24,25 @@ export async function movePanel(
   target: (from: number, keys: string[]) => number,
 ): Promise<void> {
   let to = 0;
-  const moved = await controls.change(({ panels }) => {
-    const keys = keysOf(panels);
-    const from = keys.indexOf(id);
-    to = target(from, keys);
-    return from < 0 || to < 0 || to >= keys.length || to === from ? undefined : { move_panel: { panel: from, to } };
+  await controls.change({
+    description: text().edits.move,
+    make: ({ panels }) => {
+      const from = positionOf(panels, id);
+      to = target(from, keysOf(panels));
+      return to < 0 || to >= panels.length || to === from ? undefined : { move_panel: { panel: from, to } };
+    },
+    onSaved: ({ panels }) => controls.announce(text().moved(panels[to]?.title ?? '', to + 1, panels.length)),
   });
-  const panels = moved?.dashboard.panels;
-  if (panels) controls.announce(text().moved(panels[to]?.title ?? '', to + 1, panels.length));
 }
 
 export function PanelControls({ id, panel, controls }: { id: string; panel: Panel; controls: Controls }) {
   const [isRemoving, setRemoving] = useState(false);
-  const send = async (make: (position: number) => Change) => {
-    await controls.change(({ panels }) => {
-      const position = keysOf(panels).indexOf(id);
-      return position < 0 ? undefined : make(position);
-    });
-  };
-  const edit = (changes: Partial<Pick<Panel, 'title' | 'width' | 'height'>>) =>
-    send((position) => ({ edit_panel: { panel: position, ...changes } }));
+  const send = (description: string, make: (position: number) => Change) =>
+    controls.change({ description, make: ({ panels }) => make(positionOf(panels, id)) });
+  const rename = (title: string) =>
+    send(text().edits.rename(panel.title, title), (position) => ({ edit_panel: { panel: position, title } }));
+  const resize = (size: Partial<Pick<Panel, 'width' | 'height'>>) =>
+    send(text().edits.resize(panel.title), (position) => ({ edit_panel: { panel: position, ...size } }));
   const step = async (button: HTMLElement, by: number) => {
     await movePanel(controls, id, (from) => from + by);
     // An element that is moved in the document loses the focus.
@@ -59,7 +59,7 @@ export function PanelControls({ id, panel, controls }: { id: string; panel: Pane
         <span class="handle" draggable title={text().drag} aria-hidden="true" onDragStart={drag}>
           ⠿
         </span>
-        <NameInput label={text().panelTitle} value={panel.title} save={(title) => edit({ title })} />
+        <NameInput label={text().panelTitle} value={panel.title} save={rename} />
         <button
           type="button"
           class="act"
@@ -78,12 +78,17 @@ export function PanelControls({ id, panel, controls }: { id: string; panel: Pane
         >
           →
         </button>
-        <Size label={text().width} value={panel.width} names={text().widths} choose={(width) => void edit({ width })} />
+        <Size
+          label={text().width}
+          value={panel.width}
+          names={text().widths}
+          choose={(width) => void resize({ width })}
+        />
         <Size
           label={text().height}
           value={panel.height}
           names={text().heights}
-          choose={(height) => void edit({ height })}
+          choose={(height) => void resize({ height })}
         />
         <button type="button" class="act" onClick={() => setRemoving(true)}>
           {text().remove}
@@ -93,7 +98,7 @@ export function PanelControls({ id, panel, controls }: { id: string; panel: Pane
         <Confirm
           question={text().removeQuestion(panel.title)}
           yes={text().remove}
-          run={() => send((position) => ({ remove_panel: { panel: position } }))}
+          run={() => send(text().edits.remove(panel.title), (position) => ({ remove_panel: { panel: position } }))}
           close={() => setRemoving(false)}
         />
       )}
@@ -122,7 +127,7 @@ function Size({ label, value, names, choose }: SizeProps) {
   );
 }
 
-/** Saves a name on Enter, or when the focus leaves. Escape restores the saved one. */
+/** Saves a name on Enter, or when the focus leaves. Escape restores the saved one, and so does a refusal, whose notice keeps the new name. */
 export function NameInput({
   label,
   value,
@@ -132,21 +137,21 @@ export function NameInput({
   value: string;
   save: (name: string) => Promise<void>;
 }) {
-  const [typed, setTyped] = useState(value);
-  useEffect(() => setTyped(value), [value]);
-  const commit = (written: string) => {
+  // Undefined while the saved name is shown.
+  const [typed, setTyped] = useState<string>();
+  const commit = async (written: string) => {
     const name = asName(written);
-    if (name && name !== value) void save(name);
-    else setTyped(value);
+    if (name && name !== value) await save(name);
+    setTyped((latest) => (latest === written ? undefined : latest));
   };
   return (
     <input
       aria-label={label}
       maxLength={NAME_MAX}
-      value={typed}
+      value={typed ?? value}
       onInput={(event) => setTyped(event.currentTarget.value)}
-      onChange={(event) => commit(event.currentTarget.value)}
-      onKeyDown={(event) => event.key === 'Escape' && setTyped(value)}
+      onChange={(event) => void commit(event.currentTarget.value)}
+      onKeyDown={(event) => event.key === 'Escape' && setTyped(undefined)}
     />
   );
 }

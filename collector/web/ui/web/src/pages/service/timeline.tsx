@@ -3,12 +3,13 @@ import { useMemo } from 'preact/hooks';
 import { duration, short } from '../../frame/figures';
 import type { Range } from '../../frame/range';
 import { dateTime } from '../../frame/time';
-import { condition } from '../../lib/query-syntax';
+import { condition, IS_REQUEST } from '../../lib/query-syntax';
 import type { Course, Series } from '../../lib/request-series';
 import type { Findings } from '../../lib/findings';
 import type { Runtime } from '../../lib/instances';
 import { at } from '../../lib/scale';
 import { ChartActions } from '../../components/chart-actions';
+import { CreateChartAlert } from '../../components/create-alert';
 import { Plot } from '../../components/plot';
 import { VolumeChart } from '../../components/volume-chart';
 import { text } from './texts';
@@ -53,7 +54,7 @@ export function Timeline({ service, course, series, range, releases, isLate }: D
   const times = useMemo(() => series.all.map((_, index) => (start + (index + 0.5) * interval) / 1000), [series]);
   const lines = useMemo(() => PERCENTILES.map((name) => ({ name, values: series[name] })), [series]);
   // A panel or an alert outlives the instance that the page may be narrowed to.
-  const requests = `${condition('service', service)} (kind in (server, consumer) OR NOT (parent_span_id:* OR kind in (client, producer)))`;
+  const requests = `${condition('service', service)} ${IS_REQUEST}`;
   const percentiles = PERCENTILES.map((name) => `${name}(duration) as ${name}`).join(', ');
   return (
     <div class="timeline">
@@ -62,13 +63,25 @@ export function Timeline({ service, course, series, range, releases, isLate }: D
           <h2>
             {text().traffic} <small>{text().trafficHint}</small>
           </h2>
-          <ChartActions
-            language="spans"
-            kind="volume"
-            query={requests}
-            title={`${service}: ${text().traffic}`}
-            service={service}
-          />
+          <span class="chart-actions">
+            <ChartActions
+              language="spans"
+              kind="volume"
+              query={requests}
+              title={`${service}: ${text().traffic}`}
+              service={service}
+            />
+            <CreateChartAlert
+              label={text().alertOnErrors}
+              chart={{
+                language: 'spans',
+                kind: 'volume',
+                query: `${requests} status:error`,
+                title: text().failedRequests(service),
+              }}
+              service={service}
+            />
+          </span>
         </header>
         <VolumeChart bars={bars} interval={interval} range={range} marks={marks} scale={scale} isLate={isLate} />
       </section>
