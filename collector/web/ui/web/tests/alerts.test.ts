@@ -128,7 +128,7 @@ test('an alert of a search is charted, silenced with a reason, and released', as
   await context.close();
 });
 
-test('a search in Logs becomes an alert, which is exported and removed', async () => {
+test('a search in Logs becomes an alert, which is edited, exported and removed', async () => {
   const { page, context, troubles } = await open(browser, '/ui/logs?q=declined');
   await page.getByRole('button', { name: 'Create alert' }).click();
   await page.getByText('Notifications go to webhooks[0]').waitFor();
@@ -136,15 +136,29 @@ test('a search in Logs becomes an alert, which is exported and removed', async (
   await page.getByRole('button', { name: 'Save alert' }).click();
   await page.getByText('choose another name').waitFor();
   await page.getByLabel('Alert name').fill('카드 거절');
+  await page.getByLabel('Fires when').selectOption('below');
+  expect(await page.getByLabel('Threshold').inputValue()).toBe('1');
+  await page.getByLabel('Threshold').fill('0');
+  await page.getByRole('button', { name: 'Save alert' }).click();
+  await page.getByText('would never fire').waitFor();
+  await page.getByLabel('Fires when').selectOption('above');
   await page.getByLabel('Threshold').fill('20');
   expect(await accessibility(page)).toEqual([]);
   await page.getByRole('button', { name: 'Save alert' }).click();
   await expect.poll(counts, TIMEOUT).toMatchObject({ firing: 3 });
   await page.getByRole('link', { name: 'View alert' }).click();
   await page.locator('li.firing.open', { hasText: '40, threshold 20' }).waitFor();
+  const since = await page.locator('li.firing.open .at').innerText();
+  await page.getByRole('button', { name: 'Edit rule' }).click();
+  expect(await page.getByLabel('Threshold').inputValue()).toBe('20');
+  await page.getByLabel('Threshold').fill('30');
+  expect(await accessibility(page)).toEqual([]);
+  await page.getByRole('button', { name: 'Save alert' }).click();
+  await page.locator('li.firing.open', { hasText: '40, threshold 30' }).waitFor();
+  expect(await page.locator('li.firing.open .at').innerText()).toBe(since);
   await page.getByRole('button', { name: 'Saved rules' }).click();
   await page.locator('.aside pre', { hasText: 'alert: "카드 거절"' }).waitFor();
-  await page.getByRole('button', { name: 'Delete rule' }).click();
+  await page.getByRole('button', { name: 'Delete rule' }).dblclick();
   await page.getByRole('button', { name: 'Delete for everyone' }).click();
   await row(page, '카드 거절').waitFor({ state: 'detached' });
   expect(troubles).toEqual([]);
@@ -162,6 +176,8 @@ test('a weekly silence needs no firing alert, and a test notification shows what
   await page.getByLabel('Your name').fill('mina');
   expect(await accessibility(page)).toEqual([]);
   await page.getByRole('button', { name: 'Create silence' }).click();
+  await page.getByRole('alertdialog', { name: 'No rule is named “Backup”' }).waitFor();
+  await page.getByRole('button', { name: 'Create it anyway' }).click();
   const silence = page.locator('.aside li', { hasText: 'alertname="Backup", service=~"db.*"' });
   expect(await silence.innerText()).toContain('repeats every Sat, Sun 23:00–04:00 Asia/Seoul');
   await silence.getByRole('button', { name: 'End all occurrences' }).click();
@@ -174,8 +190,29 @@ test('a weekly silence needs no firing alert, and a test notification shows what
   await context.close();
 });
 
+test('the silence of a quiet rule is confirmed, and marks the rule', async () => {
+  const { page, context, troubles } = await open(browser, '/ui/alerts?rule=ShardDown');
+  await page.getByRole('button', { name: 'later' }).click();
+  await page.getByLabel('Reason').fill('resharding');
+  await page.getByLabel('Your name').fill('mina');
+  await page.getByRole('button', { name: 'Create silence' }).dblclick();
+  await page.getByRole('status').getByText('Silence scheduled from').waitFor();
+  const mark = row(page, 'ShardDown').locator('.why');
+  expect(await mark.innerText()).toMatch(/^Silence scheduled from .* by mina: “resharding”/);
+  await mark.getByRole('button', { name: 'Cancel silence' }).click();
+  await mark.waitFor({ state: 'detached' });
+  expect(troubles).toEqual([]);
+  await context.close();
+});
+
 test('an SLO is added on the page of its service, burns, and is changed and deleted', async () => {
   const { page, context, troubles } = await open(browser, '/ui/service/payment?since=1h');
+  await page.getByRole('button', { name: 'Alert on errors' }).click();
+  await page
+    .getByRole('dialog')
+    .getByText(/^Current value: [1-9]\d?\.|^Current value: 100\./)
+    .waitFor();
+  await page.keyboard.press('Escape');
   await page.getByRole('button', { name: 'Add SLO' }).click();
   await page.getByLabel('Objective').fill('99.5');
   await page.getByRole('button', { name: 'Save SLO' }).click();
@@ -188,6 +225,10 @@ test('an SLO is added on the page of its service, burns, and is changed and dele
   await page.getByLabel('Objective').fill('80');
   await page.getByRole('button', { name: 'Save SLO' }).click();
   await page.getByText('160, with 240 allowed').waitFor();
+  await page.getByRole('button', { name: 'Edit' }).click();
+  await page.getByLabel('Type').selectOption('Latency');
+  await page.getByRole('button', { name: 'Save SLO' }).click();
+  await page.locator('dd', { hasText: 'payment-latency-300ms' }).waitFor();
   await page.getByRole('button', { name: 'Delete', exact: true }).click();
   await page.getByRole('button', { name: 'Delete SLO' }).click();
   await page.getByRole('heading', { name: 'No SLOs yet' }).waitFor();

@@ -91,11 +91,13 @@ test('the first page, Alerts and the navigation show the same five incidents, wi
   await context.close();
 });
 
-test('an incident is acknowledged, annotated, silenced and closed, and stays in the history', async () => {
+test('an incident is acknowledged, annotated, silenced, closed and reopened, and stays in the history', async () => {
   const { page, context, troubles } = await open(browser, '/ui/incidents');
   await row(page, 'orders').getByRole('link', { name: 'Details' }).click();
   await row(page, 'orders').locator('.incident-actions').getByRole('button', { name: 'Acknowledge' }).click();
-  await page.locator('.acknowledge input').fill('mina');
+  await page.locator('.acknowledge input').fill(' ');
+  await page.keyboard.press('Enter');
+  await page.locator('.acknowledge input:invalid').fill('mina');
   await page.keyboard.press('Enter');
   await page.getByText('Acknowledged · mina').first().waitFor();
   await addNote(page, 'Rolling back to 1.3.2. The new index is missing in production.');
@@ -114,6 +116,10 @@ test('an incident is acknowledged, annotated, silenced and closed, and stays in 
   await page.getByRole('heading', { level: 1, name: '4 open incidents' }).waitFor();
   await page.getByRole('table', { name: 'History' }).getByText('Closed without a recovery · mina').waitFor();
   expect(await page.getByLabel('Note').inputValue()).toBe('half a thought');
+  await page.getByRole('button', { name: 'Reopen incident' }).click();
+  await page.getByRole('button', { name: 'Reopen', exact: true }).click();
+  await page.getByRole('heading', { level: 1, name: '5 open incidents' }).waitFor();
+  await page.getByText(/^Reopened · \w+ · mina$/).waitFor();
 
   await page.goto(`${WEB}/ui/incidents?find=rolling`);
   await poll(() => page.locator('.incidents tbody .suspect').allInnerTexts()).toEqual(['orders']);
@@ -133,6 +139,8 @@ test('exceptions are searched, ignored and resolved, and one that returns opens 
   await poll(titles).toEqual([expect.stringContaining('EOFException')]);
   await page.locator('.groups tbody th a').click();
   await page.getByRole('button', { name: 'Ignore', exact: true }).click();
+  await page.getByLabel('Your name').fill('jun');
+  await page.keyboard.press('Enter');
   await page.getByText('No unresolved exceptions in this range.').waitFor();
   await page.getByRole('link', { name: 'Clear the filters' }).click();
   await page.getByRole('link', { name: 'IllegalStateException' }).click();

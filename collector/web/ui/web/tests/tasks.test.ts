@@ -63,16 +63,19 @@ test('one tenant is slow: the finding names it, and one click shows the slow que
   await context.close();
 });
 
-test('a release leaks memory: one click says so, and a second shows the instances', async () => {
+test('a release leaks memory: one click says so, and leads to the failures and the instances', async () => {
   const { page, context, troubles } = await incidentOn(
     MEMORY_LEAK,
     /^thumbs: out of memory in container thumbs \(\d restarts\)$/,
     /thumbs[^]*\d+ with no response/,
   );
+  await shown(page, '.finding h1').toMatch(/^thumbs: out of memory in container thumbs \(8 restarts\)/);
+  await shown(page, '.facts').toContain('restarted 8 times');
+  await page.locator('.related li', { hasText: '% errors in' }).getByRole('link').first().click();
   await shown(page, '.finding h1').toMatch(/^thumbs: .*% errors in .* since/);
   await shown(page, '.related li').toMatch(/^thumbs: out of memory[^]*\nthumbs: memory at/);
   await shown(page, '.facts').toMatch(
-    /Deployment shop\/thumbs[^]*after version 3\.3\.0 was deployed[^]*restarted \d+ times: out of memory; memory reached [\d.]+% of the 512 MiB limit/,
+    /Deployment shop\/thumbs[^]*after version 3\.3\.0 was deployed[^]*restarted 8 times: out of memory; memory reached [\d.]+% of the 512 MiB limit/,
   );
   await page.locator('.pair li').first().waitFor();
   await keepPictures(browser, 'incident', page.url(), '.pair li');

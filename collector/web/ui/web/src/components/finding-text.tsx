@@ -68,6 +68,7 @@ const text = texts({
     othersFail: (part: string) => `${part} errors in the rest`,
     othersWork: 'no errors in the rest',
     refused: 'refused by a proxy: a circuit breaker is open, or no instance is available',
+    closedByHand: 'closed without a recovery',
     bursts: (times: number) => `in ${times} bursts`,
     after: (took: string, version: string) => `${took} after version ${version} was deployed`,
     pass: (names: string) => `also affects ${names}`,
@@ -120,6 +121,7 @@ const text = texts({
     othersFail: (part: string) => `나머지는 ${part} 실패`,
     othersWork: '나머지는 정상',
     refused: '프록시에서 거부됨: 서킷 브레이커 열림 또는 가용 인스턴스 없음',
+    closedByHand: '복구 확인 없이 종료됨',
     bursts: (times: number) => `${times}차례 반복`,
     after: (took: string, version: string) => `버전 ${version} 배포 ${took} 후`,
     pass: (names: string) => `${names}에도 영향`,
@@ -313,6 +315,7 @@ export function summariseFault(fault: Fault, within: Range, affects = fault.pass
     .filter(({ value }) => value !== fault.statement && !whatOf(fault).includes(` ${value} `))
     .filter(({ field }) => field !== fault.only?.field && !(fault.release && field === 'service.version'));
   const facts = [
+    fault.isClosed ? text().closedByHand : '',
     refusedOf(fault),
     othersOf(fault),
     frequencyOf(fault),
@@ -355,6 +358,7 @@ export function summarisePattern(pattern: NewPattern, within: Range, affects: st
     since: pattern.since,
     until: pattern.until,
     facts: [
+      ...(pattern.isClosed ? [text().closedByHand] : []),
       text().times(count(pattern.records)),
       ...(affects.length > 0 ? [text().pass(affects.join(', '))] : []),
       ...sharedByAll(pattern.shared)

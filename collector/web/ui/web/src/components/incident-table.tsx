@@ -7,11 +7,10 @@ import { isFile, present } from '../frame/file';
 import { useLoad, type Loaded } from '../frame/load';
 import { carried, type Range } from '../frame/range';
 import { href, hrefWith } from '../frame/router';
-import { hasBadSpans, isFault } from '../lib/findings';
 import { isOpen, trackedRow, type IncidentList, type IncidentRow } from '../lib/incidents';
 import { sought } from '../lib/linked-row';
 import { useAlertsKey } from './alerts';
-import { briefly, summarise, toFault } from './finding-text';
+import { briefly, summarise } from './finding-text';
 import { text } from './incident-texts';
 import { Acknowledge, toTheMinute } from './incident-work';
 import { legible } from './message';
@@ -132,9 +131,6 @@ function toneOf(row: IncidentRow): string {
 function Cells({ row, within }: { row: IncidentRow; within: Range }) {
   const [cause] = row.findings;
   const summary = cause && summarise(cause, within, row.affects);
-  // The page of failures or delays has the most evidence.
-  const faults = row.findings.filter(isFault);
-  const fault = faults.find(hasBadSpans) ?? faults[0];
   const notes = row.tracked?.events.filter(({ kind }) => kind === 'note').length ?? 0;
   const facts = [
     row.tracked?.recurrences ? text().again(row.tracked.recurrences) : '',
@@ -152,9 +148,7 @@ function Cells({ row, within }: { row: IncidentRow; within: Range }) {
         {place}
       </th>
       <td class="headline" title={typeof summary?.what === 'string' ? [summary.what, ...facts].join('\n') : undefined}>
-        <a href={fault ? toFault(fault, within) : (summary?.href ?? '')}>
-          {typeof summary?.what === 'string' ? briefly(summary.what) : summary?.what}
-        </a>
+        <a href={summary?.href ?? ''}>{typeof summary?.what === 'string' ? briefly(summary.what) : summary?.what}</a>
         {facts.length > 0 && <span> · {facts.join(', ')}</span>}
       </td>
       <td class="state" title={row.tracked ? state : text().untracked}>

@@ -44,8 +44,13 @@ export const text = texts({
     silences: 'View silences',
     silencedUntil: (time: string, by: string, reason: string) => `Silenced until ${time} by ${by}: ${reason}`,
     close: 'Close incident',
-    sure: 'Close this incident? Receivers will be told that it is resolved.',
-    yes: 'Close',
+    reopen: 'Reopen incident',
+    sure: {
+      close: 'Close this incident? Receivers will be told that it was closed without a recovery.',
+      reopen: 'Reopen this incident? Receivers will be notified again, and it stays open until it recovers.',
+    },
+    yes: { close: 'Close', reopen: 'Reopen' },
+    reopenedByHand: 'Reopened',
     timeline: 'Timeline',
     began: 'Began',
     events: {
@@ -61,9 +66,7 @@ export const text = texts({
     note: 'Note',
     noteHint: 'What did you find, or do?',
     addNote: 'Add note',
-    name: 'Your name',
     mayNot: 'You need the alerts scope to change incidents.',
-    silent: 'The server is not responding. Try again.',
   },
   ko: {
     incidents: '인시던트',
@@ -107,8 +110,13 @@ export const text = texts({
     silences: '음소거 목록 보기',
     silencedUntil: (time: string, by: string, reason: string) => `${time}까지 음소거(${by}): ${reason}`,
     close: '인시던트 종료',
-    sure: '이 인시던트를 종료할까요? 수신자에게 해결 알림이 전송됩니다.',
-    yes: '종료',
+    reopen: '인시던트 다시 열기',
+    sure: {
+      close: '이 인시던트를 종료할까요? 수신처에는 복구 확인 없이 종료되었다는 알림이 전송됩니다.',
+      reopen: '이 인시던트를 다시 열까요? 수신처에 알림이 다시 전송되고, 복구될 때까지 열려 있습니다.',
+    },
+    yes: { close: '종료', reopen: '다시 열기' },
+    reopenedByHand: '다시 열림',
     timeline: '타임라인',
     began: '시작',
     events: {
@@ -124,8 +132,6 @@ export const text = texts({
     note: '메모',
     noteHint: '확인한 내용이나 조치 사항',
     addNote: '메모 추가',
-    name: '이름',
     mayNot: '인시던트를 변경하려면 alerts 권한이 필요합니다.',
-    silent: '서버가 응답하지 않습니다. 다시 시도하세요.',
   },
 });

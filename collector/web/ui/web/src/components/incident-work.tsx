@@ -1,15 +1,16 @@
-// What a team does about one incident: acknowledge, silence and close it, and keep notes in its timeline.
+// What a team does about one incident: acknowledge, silence, close and reopen it, and keep notes in its timeline.
 import { signal } from '@preact/signals';
 import { useState } from 'preact/hooks';
-import { post, type ApiError } from '../api/client';
+import { post } from '../api/client';
 import { present } from '../frame/file';
 import { keep, kept } from '../frame/kept';
 import { refresh } from '../frame/range';
 import { href } from '../frame/router';
 import { dateTime, written } from '../frame/time';
-import { translated } from '../lib/error-messages';
 import { isOpen, type IncidentList, type Tracked } from '../lib/incidents';
 import { alertChanges } from './alerts';
+import { AuthorInput, useAuthor } from './author';
+import { ChangeError, useChange } from './change';
 import { Confirm } from './confirm';
 import { text } from './incident-texts';
 import { SilenceForm } from './silence-form';
@@ -26,29 +27,13 @@ function toTheSecond(time: string): string {
 
 export const toTheMinute = (time: string) => toTheSecond(time).slice(0, -3);
 
-/** Sends a change in the name that this browser has kept, and makes all views of incidents and alerts load again. */
+/** Sends a change, and makes all views of incidents and alerts load again. A refusal may mean that they are outdated. */
 async function send(path: string, body: object): Promise<void> {
-  const author = path.startsWith('incidents/') ? { by: kept('author') } : {};
-  await post(`/api/v1/${path}`, { ...body, ...author });
-  alertChanges.value += 1;
-}
-
-/** Runs one change at a time, and says why it failed. */
-function useIncidentChange() {
-  const [state, setState] = useState<'idle' | 'busy' | ApiError>('idle');
-  const run = (path: string, body: object, onDone?: () => void) => {
-    setState('busy');
-    send(path, body).then(() => {
-      setState('idle');
-      onDone?.();
-    }, setState);
-  };
-  const failure = typeof state === 'object' && (
-    <span class="error-text" role="alert">
-      <b>{translated(state.message) || text().silent}</b>{' '}
-    </span>
-  );
-  return { isBusy: state === 'busy', run, failure };
+  try {
+    await post(`/api/v1/${path}`, body);
+  } finally {
+    alertChanges.value += 1;
+  }
 }
 
 interface WorkProps {
@@ -56,63 +41,58 @@ interface WorkProps {
   list: Pick<IncidentList, 'caller' | 'may_change'>;
 }
 
-/** Where callers have no credentials, the first acknowledgement in a browser asks for a name. */
 export function Acknowledge({ id, list }: { id: string; list: WorkProps['list'] }) {
-  const [isAsking, setAsking] = useState(false);
-  const { isBusy, run, failure } = useIncidentChange();
-  const submit = (event: SubmitEvent & { currentTarget: HTMLFormElement }) => {
-    event.preventDefault();
-    if (isAsking) keep('author', String(new FormData(event.currentTarget).get('name')).trim());
-    else if (!list.caller && !kept('author')) return setAsking(true);
-    run('incidents/acknowledge', { id });
-  };
+  const { sign, prompt } = useAuthor(list.caller);
+  const { isBusy, run, error } = useChange();
+  const acknowledge = () => sign(text().acknowledge, (by) => run(() => send('incidents/acknowledge', { id, by })));
   return (
-    <form class="acknowledge" onSubmit={submit}>
-      {failure}
-      {isAsking && <input ref={focus} name="name" maxLength={100} aria-label={text().name} placeholder={text().name} />}
-      <button type="submit" class="act" disabled={isBusy}>
-        {text().acknowledge}
-      </button>
-    </form>
+    <span class="acknowledge">
+      <ChangeError error={error} />
+      {prompt ?? (
+        <button type="button" class="act" disabled={isBusy} onClick={acknowledge}>
+          {text().acknowledge}
+        </button>
+      )}
+    </span>
   );
 }
 
-const focus = (input: HTMLElement | null) => input?.focus();
-
 export function IncidentActions({ incident, list }: WorkProps) {
-  const [asking, setAsking] = useState<'silence' | 'close' | null>(null);
-  const { isBusy, run, failure } = useIncidentChange();
+  const [isSilencing, setSilencing] = useState(false);
+  const [confirming, setConfirming] = useState<{ action: 'close' | 'reopen'; by: string }>();
+  const { sign, prompt } = useAuthor(list.caller);
+  const { isBusy, run, error } = useChange();
   const { id, state, silence } = incident;
-  if (!isOpen(incident)) return null;
-  const toggle = (name: 'silence' | 'close') => (
-    <button
-      type="button"
-      class="act"
-      aria-expanded={asking === name}
-      onClick={() => setAsking(asking === name ? null : name)}
-    >
-      {text()[name]}
+  if (state === 'resolved') return null;
+  const button = (label: string, onClick: () => void, isExpanded?: boolean) => (
+    <button type="button" class="act" disabled={isBusy} aria-expanded={isExpanded} onClick={onClick}>
+      {label}
     </button>
+  );
+  const asking = (action: 'close' | 'reopen') =>
+    button(
+      text()[action],
+      () => sign(text()[action], (by) => setConfirming({ action, by })),
+      confirming?.action === action,
+    );
+  const unacknowledge = () =>
+    sign(text().unacknowledge, (by) => run(() => send('incidents/unacknowledge', { id, by })));
+  const choices = isOpen(incident) ? (
+    <>
+      {state === 'open' ? <Acknowledge id={id} list={list} /> : button(text().unacknowledge, unacknowledge)}
+      {silence?.is_own && button(text().endSilence, () => run(() => send('silences/end', { id: silence.id })))}
+      {!silence && button(text().silence, () => setSilencing(!isSilencing), isSilencing)}
+      {asking('close')}
+    </>
+  ) : (
+    asking('reopen')
   );
   return (
     <div class="incident-actions">
       {list.may_change ? (
         <div class="choices">
-          {state === 'open' ? (
-            <Acknowledge id={id} list={list} />
-          ) : (
-            <button type="button" class="act" disabled={isBusy} onClick={() => run('incidents/unacknowledge', { id })}>
-              {text().unacknowledge}
-            </button>
-          )}
-          {silence?.is_own && (
-            <button type="button" class="act" disabled={isBusy} onClick={() => run('silences/end', { id: silence.id })}>
-              {text().endSilence}
-            </button>
-          )}
-          {!silence && toggle('silence')}
-          {toggle('close')}
-          {failure}
+          {prompt ?? choices}
+          <ChangeError error={error} />
         </div>
       ) : (
         <p class="remark">{text().mayNot}</p>
@@ -123,20 +103,20 @@ export function IncidentActions({ incident, list }: WorkProps) {
           {!silence.is_own && <a href={href('/alerts', { show: 'silences' })}>{text().silences}</a>}
         </p>
       )}
-      {asking === 'silence' && (
+      {isSilencing && (
         <SilenceForm
           labels={{ alertname: 'Incident', incident: id }}
           caller={list.caller}
           mayChange
-          onCreated={() => setAsking(null)}
+          onCreated={() => setSilencing(false)}
         />
       )}
-      {asking === 'close' && (
+      {confirming && (
         <Confirm
-          question={text().sure}
-          yes={text().yes}
-          run={() => send('incidents/close', { id }).then(refresh)}
-          close={() => setAsking(null)}
+          question={text().sure[confirming.action]}
+          yes={text().yes[confirming.action]}
+          run={() => send(`incidents/${confirming.action}`, { id, by: confirming.by }).then(refresh)}
+          close={() => setConfirming(undefined)}
         />
       )}
     </div>
@@ -160,7 +140,7 @@ export function IncidentTimeline({ incident, list }: WorkProps) {
           <li key={index}>
             <time dateTime={event.time}>{toTheSecond(event.time)}</time>
             <p>
-              {text().events[event.kind]}
+              {event.kind === 'reopened' && event.by ? text().reopenedByHand : text().events[event.kind]}
               {event.kind !== 'note' && event.text && ` · ${severityName(event.text)}`}
               {event.by && ' · '}
               <b>{event.by}</b>
@@ -187,10 +167,10 @@ function NoteForm({ incident, list }: WorkProps) {
   // The name may also have been given for an acknowledgement or a silence since.
   const [typedAuthor, setAuthor] = useState<string>();
   const author = typedAuthor ?? kept('author');
-  const { isBusy, run, failure } = useIncidentChange();
+  const { isBusy, run, error } = useChange();
   const submit = (event: Event) => {
     event.preventDefault();
-    run('incidents/note', { id: incident.id, text: note }, () => setNote(''));
+    run(() => send('incidents/note', { id: incident.id, text: note, by: author }).then(() => setNote('')));
   };
   const rename = (name: string) => {
     setAuthor(name);
@@ -207,19 +187,11 @@ function NoteForm({ incident, list }: WorkProps) {
         value={note}
         onInput={(event) => setNote(event.currentTarget.value)}
       />
-      {!list.caller && (
-        <input
-          maxLength={100}
-          aria-label={text().name}
-          placeholder={text().name}
-          value={author}
-          onInput={(event) => rename(event.currentTarget.value)}
-        />
-      )}
+      {!list.caller && <AuthorInput value={author} set={rename} />}
       <button type="submit" class="act" disabled={isBusy}>
         {text().addNote}
       </button>
-      {failure}
+      <ChangeError error={error} />
     </form>
   );
 }

@@ -1,12 +1,12 @@
 // The form that adds an SLO, or changes a saved one.
 import { useId, useState } from 'preact/hooks';
-import { environment, getJson, type ApiError } from '../api/client';
+import { environment, getJson } from '../api/client';
 import { environmentName } from '../frame/environment';
 import { duration } from '../frame/figures';
 import { useLoad } from '../frame/load';
 import { texts } from '../frame/texts';
-import { translated } from '../lib/error-messages';
 import { alterSlo, type Slo } from '../lib/slos';
+import { ChangeError, useChange } from './change';
 import './slos.css';
 
 const text = texts({
@@ -29,7 +29,6 @@ const text = texts({
     unknownRoute: 'This route has had no requests in the last day. Check its name.',
     save: 'Save SLO',
     cancel: 'Cancel',
-    silent: 'The server is not responding. Try again.',
   },
   ko: {
     service: '서비스',
@@ -50,7 +49,6 @@ const text = texts({
     unknownRoute: '최근 하루 동안 이 경로에 요청이 없었습니다. 이름을 확인하세요.',
     save: 'SLO 저장',
     cancel: '취소',
-    silent: '서버가 응답하지 않습니다. 다시 시도하세요.',
   },
 });
 
@@ -72,8 +70,9 @@ export function SloForm({ service: givenService, changed, close }: SloFormProps)
   const [isLatency, setIsLatency] = useState(Boolean(changed?.latency));
   const [threshold, setThreshold] = useState(changed?.latency ?? '300ms');
   const [objective, setObjective] = useState(String(changed?.objective ?? 99.9));
-  const [name, setName] = useState(changed?.name ?? '');
-  const [state, setState] = useState<'idle' | 'busy' | ApiError>('idle');
+  // A name that was derived from what the SLO measures follows a change of that.
+  const [name, setName] = useState(changed && !changed.has_default_name ? changed.name : '');
+  const change = useChange();
   const services = useLabelValues('service', '');
   const routes = useLabelValues('span_name', services?.includes(service) ? service : null);
   const ownEnvironment = changed ? changed.environment : environment.value;
@@ -81,9 +80,8 @@ export function SloForm({ service: givenService, changed, close }: SloFormProps)
   const budget = 1 - Number(objective) / 100;
   const submit = (event: Event) => {
     event.preventDefault();
-    setState('busy');
     const body = { service, route, latency, objective: Number(objective), environment: ownEnvironment, name };
-    alterSlo('add', { ...body, replace: Boolean(changed) }).then(close, setState);
+    change.run(() => alterSlo('add', { ...body, instead_of: changed?.name }).then(close));
   };
   return (
     <form class="slo-form" onSubmit={submit}>
@@ -111,7 +109,7 @@ export function SloForm({ service: givenService, changed, close }: SloFormProps)
           onInput={(event) => setObjective(event.currentTarget.value)}
         />
       </label>
-      {!changed && <Field label={text().name} value={name} set={setName} hint={text().automatic} />}
+      <Field label={text().name} value={name} set={setName} hint={text().automatic} />
       <p>
         {budget > 0 && budget <= 0.5 && (
           <>
@@ -121,13 +119,13 @@ export function SloForm({ service: givenService, changed, close }: SloFormProps)
         {ownEnvironment && `${text().inEnvironment(environmentName(ownEnvironment))} `}
         <b>{isUnknown(service, services) ? text().unknownService : isUnknown(route, routes) && text().unknownRoute}</b>
       </p>
-      {typeof state === 'object' && (
-        <p class="error-text" role="alert">
-          <b>{translated(state.message) || text().silent}</b>
+      {change.error && (
+        <p>
+          <ChangeError error={change.error} />
         </p>
       )}
       <p class="buttons">
-        <button type="submit" class="act" disabled={state === 'busy'}>
+        <button type="submit" class="act" disabled={change.isBusy}>
           {text().save}
         </button>
         <button type="button" class="act" onClick={() => close()}>

@@ -7,7 +7,11 @@ import { pipes, servicesIn } from './query-syntax';
 import type { Mark } from './scale';
 
 /** The environment of a finding's incident. It is set only while all environments are shown, and are examined apart. */
-type Placed = { environment?: string | undefined };
+type Placed = {
+  environment?: string | undefined;
+  /** A person has closed its incident, so its end is no recovery. */
+  isClosed?: boolean | undefined;
+};
 export type Findings = Omit<Schemas['Findings'], 'faults' | 'patterns'> & {
   faults: (Schemas['Findings']['faults'][number] & Placed)[];
   patterns: (Schemas['Findings']['patterns'][number] & Placed)[];
@@ -19,10 +23,11 @@ type Shared = NonNullable<NewPattern['shared']>[number];
 
 export async function findings(range: Range, signal: AbortSignal): Promise<Findings> {
   const found = await get('/api/v1/findings', { ...rangeParams(range), tz: zone() }, signal);
-  if (environment.peek()) return found;
+  const incidents = new Map(found.incidents.map((incident) => [incident.id, incident]));
   const placed = <T extends { incident: string }>(finding: T) => ({
     ...finding,
-    environment: found.incidents.find(({ id }) => id === finding.incident)?.environment ?? undefined,
+    environment: environment.peek() ? undefined : (incidents.get(finding.incident)?.environment ?? undefined),
+    isClosed: incidents.get(finding.incident)?.is_dismissed,
   });
   return { ...found, faults: found.faults.map(placed), patterns: found.patterns.map(placed) };
 }
@@ -37,6 +42,9 @@ export function findingsOf({ faults, patterns }: Findings, incident: Incident): 
 
 /** Whether a fault's `q` picks the bad spans out of `q_all`. For other kinds both queries find all the work. */
 export const hasBadSpans = ({ kind }: Fault) => kind === 'failure' || kind === 'delay' || kind === 'refusals';
+
+/** Whether the value of a fault's `infrastructure` is a number of restarts. */
+export const countsRestarts = ({ kind }: Fault) => kind === 'out_of_memory' || kind === 'crash_loop';
 
 /** Whether work fails or is not done, which is shown in red. */
 export const isOutage = ({ kind, infrastructure }: Fault) =>

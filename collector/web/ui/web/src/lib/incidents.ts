@@ -53,7 +53,7 @@ export function narrowedTo(found: Findings, { start, end }: Range): Findings {
 }
 
 /** A search for findings knows the ids of the last two days. An older incident is recognised by its cause and its time. */
-function isSame(tracked: Tracked, found: Incident): boolean {
+export function isSame(tracked: Tracked, found: Incident): boolean {
   if (tracked.id === found.id) return true;
   const hasCause = [...tracked.faults, ...tracked.patterns].some(({ id }) => id === found.finding);
   const endOf = ({ until }: { until: string | null }) => (until === null ? Infinity : Date.parse(until));

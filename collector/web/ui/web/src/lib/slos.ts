@@ -1,10 +1,13 @@
 // SLOs: their texts and figures, and how they are loaded.
 import { signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
-import { get, post, type Schemas } from '../api/client';
+import { ALL_ENVIRONMENTS, get, post, type Schemas } from '../api/client';
 import { readJson } from '../api/json';
 import { useLoad, type Loaded } from '../frame/load';
+import { toMoments, toSince, type Range } from '../frame/range';
+import { href } from '../frame/router';
 import { language, texts } from '../frame/texts';
+import { condition, IS_REQUEST } from './query-syntax';
 
 export type Slos = Schemas['SloList'];
 export type Slo = Slos['slos'][number];
@@ -32,6 +35,7 @@ export const sloText = texts({
     counting: 'Counting…',
     wholePeriod: '30 days',
     onlyDays: (days: number) => `only ${days} days`,
+    onlyMinutes: (minutes: number) => `only ${minutes} min`,
     onlyHours: (hours: number) => `only ${hours} h`,
     add: 'Add SLO',
     noneForService: 'Set an availability or latency objective to get an error budget and burn-rate alerts.',
@@ -58,13 +62,14 @@ export const sloText = texts({
     counting: '집계 중…',
     wholePeriod: '30일',
     onlyDays: (days: number) => `${days}일치만 있음`,
+    onlyMinutes: (minutes: number) => `${minutes}분치만 있음`,
     onlyHours: (hours: number) => `${hours}시간치만 있음`,
     add: 'SLO 추가',
     noneForService: '가용성이나 지연 시간 목표를 정하면 오류 예산과 소진 속도 알림을 받을 수 있습니다.',
   },
 });
 
-const HOUR_MS = 3_600_000;
+const MINUTE_MS = 60_000;
 const REFRESH_MS = 30_000;
 /** The pause while the server is still counting. Each request continues its count. */
 const COUNTING_MS = 500;
@@ -117,9 +122,19 @@ export function indicatorText({ route, latency }: Slo): string {
   return [route, latency ? sloText().within(latency) : sloText().availability].filter(Boolean).join(' ');
 }
 
+/** The address of the requests that an SLO counts as bad: in a selected time, or else in its whole period. */
+export function toBadRequests({ service, route, latency, environment }: Slo, selected: Range | null): string {
+  const terms = [condition('service', service), route && condition('name', route)];
+  const q = [...terms, latency ? `duration>${latency}` : 'status:error', IS_REQUEST].filter(Boolean).join(' ');
+  const times = selected ? toMoments(selected.start, selected.end) : toSince('30d');
+  return href('/traces', { ...times, q, env: environment ?? ALL_ENVIRONMENTS });
+}
+
 /** How much data the budget is based on. */
 export function periodText({ since, is_partial }: NonNullable<Slo['budget']>, now: number): string {
   if (!is_partial) return sloText().wholePeriod;
-  const hours = Math.max(1, Math.floor((now - Date.parse(since)) / HOUR_MS));
+  const minutes = Math.max(1, Math.floor((now - Date.parse(since)) / MINUTE_MS));
+  if (minutes < 120) return sloText().onlyMinutes(minutes);
+  const hours = Math.floor(minutes / 60);
   return hours < 48 ? sloText().onlyHours(hours) : sloText().onlyDays(Math.floor(hours / 24));
 }

@@ -45,7 +45,8 @@ export default function Exceptions() {
   );
   useTitle(text().title);
   const groups = value?.groups ?? [];
-  const triage = (subject: Subject) => value?.may_change && !isFile && <Triage subject={subject} onDone={setNotice} />;
+  const triage = (subject: Subject) =>
+    value?.may_change && !isFile && <Triage subject={subject} caller={value.caller} onDone={setNotice} />;
   return (
     <>
       <Filters>

@@ -1,11 +1,10 @@
 // Resolves, ignores and reopens a group of exceptions, and says what was decided.
-import { useState } from 'preact/hooks';
-import { post, type ApiError, type Schemas } from '../../api/client';
-import { kept } from '../../frame/kept';
+import { post, type Schemas } from '../../api/client';
 import { refresh } from '../../frame/range';
 import { change } from '../../frame/router';
 import { dateTime } from '../../frame/time';
-import { translated } from '../../lib/error-messages';
+import { useAuthor } from '../../components/author';
+import { ChangeError, useChange } from '../../components/change';
 import { text } from './texts';
 
 export type Decision = Schemas['ExceptionDecision'];
@@ -32,49 +31,54 @@ export function decisionText({ state, time, by, old_versions, until }: Decision)
   return facts.filter(Boolean).join(' · ');
 }
 
-/** `onDone` gets a sentence about the change, and a way to undo it. */
-export function Triage({ subject, onDone }: { subject: Subject; onDone: (notice: Notice) => void }) {
-  const [state, setState] = useState<'idle' | 'busy' | ApiError>('idle');
+interface TriageProps {
+  subject: Subject;
+  /** The name of the caller's credential. Without one, a decision asks for a name. */
+  caller: string | null | undefined;
+  /** Gets a sentence about the change, and a way to undo it. */
+  onDone: (notice: Notice) => void;
+}
+
+export function Triage({ subject, caller, onDone }: TriageProps) {
+  const { isBusy, run, error } = useChange();
+  const { sign, prompt } = useAuthor(caller);
   const { id, service, title, versions = [], decision } = subject;
-  const send = (action: 'resolve' | 'ignore' | 'reopen', more = {}) => {
-    const body = action === 'reopen' ? { id } : { id, service, title, by: kept('author'), ...more };
-    setState('busy');
-    post(`/api/v1/exceptions/${action}`, body).then(() => {
-      setState('idle');
+  const send = (action: 'resolve' | 'ignore' | 'reopen', body: object) =>
+    run(async () => {
+      await post(`/api/v1/exceptions/${action}`, body);
       onDone({ id, sentence: text().done[action](title), canUndo: action !== 'reopen' && !decision });
       // The group leaves the list that is shown.
       change({ id: null }, 'replace');
       refresh();
-    }, setState);
-  };
+    });
   const button = (label: string, onClick: () => void, hint?: string) => (
-    <button type="button" class="act" title={hint} disabled={state === 'busy'} onClick={onClick}>
+    <button type="button" class="act" title={hint} disabled={isBusy} onClick={onClick}>
       {label}
     </button>
   );
+  const deciding = (label: string, action: 'resolve' | 'ignore', more = {}, hint?: string) =>
+    button(label, () => sign(label, (by) => send(action, { id, service, title, by, ...more })), hint);
   const isSettled = decision !== null && decision.state !== 'returned';
+  const choices = isSettled ? (
+    button(text().reopen, () => send('reopen', { id }))
+  ) : (
+    <>
+      {deciding(text().resolve, 'resolve', {}, text().resolveHint)}
+      {versions.length > 0 &&
+        deciding(
+          text().resolveLater,
+          'resolve',
+          { old_versions: versions.slice(-VERSIONS_MAX) },
+          text().exceptIn(versions.join(', ')),
+        )}
+      {deciding(text().ignoreWeek, 'ignore', { for: '7d' })}
+      {deciding(text().ignore, 'ignore')}
+    </>
+  );
   return (
     <span class="triage">
-      {isSettled ? (
-        button(text().reopen, () => send('reopen'))
-      ) : (
-        <>
-          {button(text().resolve, () => send('resolve'), text().resolveHint)}
-          {versions.length > 0 &&
-            button(
-              text().resolveLater,
-              () => send('resolve', { old_versions: versions.slice(-VERSIONS_MAX) }),
-              text().exceptIn(versions.join(', ')),
-            )}
-          {button(text().ignoreWeek, () => send('ignore', { for: '7d' }))}
-          {button(text().ignore, () => send('ignore'))}
-        </>
-      )}
-      {typeof state === 'object' && (
-        <span class="error-text" role="alert">
-          <b>{translated(state.message) || text().silent}</b>
-        </span>
-      )}
+      {prompt ?? choices}
+      <ChangeError error={error} />
     </span>
   );
 }
@@ -90,13 +94,13 @@ export interface Notice {
 
 /** Says what has just been decided, since the group has left the list. */
 export function Decided({ notice, onUndone }: { notice: Notice | undefined; onUndone: () => void }) {
-  const [error, setError] = useState<ApiError>();
+  const { run, error } = useChange();
   const undo = () =>
-    post('/api/v1/exceptions/reopen', { id: notice?.id }).then(() => {
-      setError(undefined);
+    run(async () => {
+      await post('/api/v1/exceptions/reopen', { id: notice?.id });
       onUndone();
       refresh();
-    }, setError);
+    });
   return (
     <div role="status">
       {notice && (
@@ -106,8 +110,8 @@ export function Decided({ notice, onUndone }: { notice: Notice | undefined; onUn
             <button type="button" class="act" onClick={undo}>
               {text().undo}
             </button>
-          )}{' '}
-          {error && <b>{translated(error.message) || text().silent}</b>}
+          )}
+          <ChangeError error={error} />
         </p>
       )}
     </div>

@@ -12,7 +12,7 @@ import { tableOfSpans, type Span } from '../../lib/spans';
 const MINUTE = 60_000;
 const BUCKETS = 120;
 /** Services and alerts that get a line. */
-const LANES_MAX = 6;
+export const LANES_MAX = 6;
 /** Most changes that are quoted as evidence. */
 const CHANGES_MAX = 3;
 /** A day with fewer calls than this is too quiet to be compared, as a weekend may be. */
@@ -116,7 +116,8 @@ export async function readingsOf(
     .filter(([, value]) => Number.isFinite(value));
 }
 
-async function queryRange(query: string, range: Range, signal: AbortSignal) {
+/** Evaluates PromQL in about 240 steps of at least five seconds. */
+export async function queryRange(query: string, range: Range, signal: AbortSignal) {
   const step = Math.max(5000, widthMs(width(range, 240)));
   const params = { query, start: Math.ceil(range.start / 1000), end: Math.ceil(range.end / 1000), step: step / 1000 };
   const { data } = (await getJson('/api/v1/query_range', params, signal)) as {
@@ -263,46 +264,6 @@ export function ratesOf({ during, counted, before, baseline }: Fault): { perMinu
   // The store may be younger than the baseline, so the earlier share is applied to the present traffic too.
   const byShare = perMinute({ ...during, affected: affectedShare(before) * during.spans }, counted);
   return { perMinute: perMinute(during, counted), beforePerMinute: Math.max(byShare, perMinute(before, baseline)) };
-}
-
-export interface Rung {
-  name: string;
-  /** When it was pending and when it fired. */
-  pending: Range[];
-  firing: Range[];
-}
-
-/** The alerts that name one of the services, or that began after the fault did. */
-export async function alertsOf(fault: Fault, range: Range, signal: AbortSignal): Promise<Rung[]> {
-  const query = 'max by (alertname, alertstate, service, service_name, job) (ALERTS)';
-  const { result, step } = await queryRange(query, range, signal);
-  const [services, time] = [servicesOf(fault), timeOf(fault, range)];
-  const rungs = new Map<string, Rung>();
-  for (const { metric, values } of result) {
-    const times = values.map(([seconds]) => seconds * 1000);
-    const about = metric.service ?? metric.service_name ?? metric.job?.split('/').at(-1);
-    const isAfter =
-      (times[0] ?? 0) > Math.max(range.start + step, time.start - MINUTE) && (times[0] ?? 0) < time.end + 5 * MINUTE;
-    if (about ? !services.includes(about) : !isAfter) continue;
-    const rung = rungs.get(metric.alertname ?? '') ?? { name: metric.alertname ?? '', pending: [], firing: [] };
-    rungs.set(rung.name, rung);
-    rung[metric.alertstate === 'firing' ? 'firing' : 'pending'].push(...runsOf(times, step));
-  }
-  return [...rungs.values()].sort((a, b) => firedAt(a) - firedAt(b)).slice(0, LANES_MAX);
-}
-
-/** When an alert first fired; far in the future if it did not. */
-export const firedAt = ({ firing }: Rung) => Math.min(Number.MAX_SAFE_INTEGER, ...firing.map(({ start }) => start));
-
-/** Joins times that are a step apart. */
-export function runsOf(times: number[], step: number): Range[] {
-  const runs: Range[] = [];
-  for (const time of times) {
-    const last = runs.at(-1);
-    if (last && time <= last.end + 1) last.end = time + step;
-    else runs.push({ start: time, end: time + step });
-  }
-  return runs;
 }
 
 /** Some affected spans, the newest first. The last seconds are left out, since their traces may be incomplete. */

@@ -42,6 +42,8 @@ export interface Known {
   changes?: Change[] | undefined;
   /** Those of the fault's service that restarted during it. */
   restarted?: Instance[] | undefined;
+  /** The fault of its incident that counts restarts, if there is one. */
+  crashes?: ProblemFacts | undefined;
   lastTime?: number | null | undefined;
 }
 
@@ -160,6 +162,7 @@ function since({ fault, range }: Known): Fact {
     summary: joined([
       joined([dateTime(start), afterRelease(fault), fault.episodes > 1 && text().bursts(fault.episodes)], ', '),
       state,
+      fault.isClosed && text().closedByHand,
     ]),
     links: isBehind
       ? [
@@ -245,7 +248,7 @@ export function changeText({ kind, text: sentence, new: now, old }: Change): str
 }
 
 function why(known: Known): Fact {
-  const { fault, range, toll, messages, changes = [], restarted = [] } = known;
+  const { fault, range, toll, messages, changes = [], restarted = [], crashes } = known;
   const [message] = messages;
   const restarts = restarted.flatMap((one) => one.restarts);
   const reasons = [...new Set(restarts.map(({ reason }) => reasonText(reason)))];
@@ -253,8 +256,11 @@ function why(known: Known): Fact {
   const shared = sharedByAll(fault.shared)
     .filter(({ field }) => field !== fault.only?.field)
     .slice(0, 3);
+  // The instances have only the restarts of the page's range, and the incident has all.
+  const times = crashes?.value ?? restarts.length;
+  const instances = Math.max(restarted.length, crashes?.pods.length ?? 0);
   const summary = joined([
-    restarts.length > 0 && joined([text().restarted(restarted.length, restarts.length), joined(reasons, ', ')], ': '),
+    times > 0 && joined([text().restarted(instances, times), joined(reasons, ', ')], ': '),
     full?.limit ? text().reached(share(fullest(full)), bytes(full.limit)) : '',
     refusedOf(fault),
     detailText(known),

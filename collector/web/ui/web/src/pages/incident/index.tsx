@@ -9,10 +9,18 @@ import { dateTime, zone } from '../../frame/time';
 import { useTitle } from '../../frame/title';
 import { QueryBox } from '../../components/query-box';
 import { CopyText } from '../../components/copy-text';
-import { findings, findingsOf, hasBadSpans, isFault, type Fault, type Findings } from '../../lib/findings';
+import {
+  countsRestarts,
+  findings,
+  findingsOf,
+  hasBadSpans,
+  isFault,
+  type Fault,
+  type Findings,
+} from '../../lib/findings';
 import { FindingBanner } from '../../components/finding-banner';
 import { isProblemKind, objectText, readDetails, subjectOf } from '../../lib/infrastructure';
-import type { IncidentRow } from '../../lib/incidents';
+import { isSame, type IncidentRow } from '../../lib/incidents';
 import { fleetOf } from '../../lib/instances';
 import { condition } from '../../lib/query-syntax';
 import { PartialNotice, ErrorNotice } from '../../components/error-notice';
@@ -22,18 +30,8 @@ import { IncidentTable, useIncidents } from '../../components/incident-table';
 import { IncidentActions, IncidentTimeline } from '../../components/incident-work';
 import { RecentRecords } from '../../components/recent';
 import { TimePicker } from '../../components/time-picker';
-import {
-  alertsOf,
-  changesOf,
-  faultIn,
-  lanesOf,
-  lastTime,
-  messagesOf,
-  ratesOf,
-  readingsOf,
-  servicesOf,
-  tollOf,
-} from './calls';
+import { alertsOf } from './alerts';
+import { changesOf, faultIn, lanesOf, lastTime, messagesOf, ratesOf, readingsOf, servicesOf, tollOf } from './calls';
 import { chatText, factsOf, restartedIn, toCommon, type Known } from './facts';
 import { Lanes } from './lanes';
 import { Pending } from './pending';
@@ -147,20 +145,25 @@ function Incident({ fault, found, range: within, of }: { fault: Fault; found: Fi
   const loads = [lanes, toll, readings, fleet, alerts];
   const incident = found.incidents.find(({ id }) => id === fault.incident);
   const list = useIncidents({ id: fault.incident }).value;
-  const work = list?.incidents[0] && { incident: list.incidents[0], list };
+  // A search gives an earlier occurrence of an incident that has come back another id than the history does.
+  const nearby = useIncidents({ service: fault.service, ...rangeParams(within) }).value?.incidents ?? [];
+  const tracked = list?.incidents[0] ?? (incident && nearby.find((known) => isSame(known, incident)));
+  const work = tracked && list && { incident: tracked, list };
   const related = (incident ? findingsOf(found, incident) : []).filter((finding) => finding !== fault);
   const error = loads.find((load) => load.error)?.error;
   const cutShort = found.cut_short ?? toll.value?.cutShort ?? fleet.value?.cutShort;
   const restarted = restartedIn(fleet.value?.instances ?? [], fault, within);
+  const faults = [fault, ...related.filter(isFault)];
   const known: Known = {
     fault,
     range: within,
     messages: messagesOf(found, fault),
-    located: [fault, ...related.filter(isFault)].find((one) => one.infrastructure)?.infrastructure ?? undefined,
+    located: faults.find((one) => one.infrastructure)?.infrastructure ?? undefined,
     lanes: lanes.value?.lanes,
     toll: toll.value,
     changes: changes.value,
     restarted,
+    crashes: faults.find(countsRestarts)?.infrastructure ?? undefined,
     lastTime: before.value,
   };
   const services = servicesOf(fault);

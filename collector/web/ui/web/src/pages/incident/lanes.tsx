@@ -3,15 +3,16 @@ import type { ComponentChildren } from 'preact';
 import { bytes, count, share } from '../../frame/figures';
 import { carried, type Range } from '../../frame/range';
 import { href } from '../../frame/router';
-import { clock, zone } from '../../frame/time';
-import { isOutage, type Fault, type Findings } from '../../lib/findings';
+import { clock, dateTime, zone } from '../../frame/time';
+import { countsRestarts, isOutage, type Fault, type Findings } from '../../lib/findings';
 import { reasonText } from '../../lib/infrastructure';
 import type { Instance } from '../../lib/instances';
 import { at, ticks } from '../../lib/scale';
 import { coloursAmong } from '../../lib/services';
 import { lineOf, Requests } from '../../components/sparkline';
 import { ServiceLink } from '../../components/service-link';
-import { firedAt, type Lane, type Rung } from './calls';
+import type { Rung } from './alerts';
+import type { Lane } from './calls';
 import { text } from './texts';
 
 /** The kinds of fault whose metric is a share. */
@@ -39,7 +40,7 @@ export function Lanes({ fault, lanes, drawn, range, releases, restarted, alerts,
   const stretch = ({ start, end }: Range) => ({ ...left(start), right: `${100 - at(end, drawn) * 100}%` });
   const restarts = restarted.flatMap((one) => one.restarts).sort((a, b) => a.time - b.time);
   // The restarts have a line of their own.
-  const isCountOfRestarts = restarts.length > 0 && (fault.kind === 'out_of_memory' || fault.kind === 'crash_loop');
+  const isCountOfRestarts = restarts.length > 0 && countsRestarts(fault);
   if ([readings, lanes, restarted, releases, alerts].every((rows) => rows.length === 0)) return null;
   return (
     <section class={isOutage(fault) ? 'lanes' : 'lanes slow'} aria-label={text().timeline}>
@@ -79,7 +80,7 @@ export function Lanes({ fault, lanes, drawn, range, releases, restarted, alerts,
                 {alert.name}
               </a>
             }
-            end={alert.firing.length > 0 ? text().fired(clock(firedAt(alert))) : text().pending}
+            end={alert.fired ? text().fired(dateTime(alert.fired)) : text().pending}
           >
             {alert.pending.map((run, index) => (
               <u key={index} style={stretch(run)} />

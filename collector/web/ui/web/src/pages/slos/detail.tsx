@@ -4,7 +4,7 @@ import { useMemo, useState } from 'preact/hooks';
 import { get } from '../../api/client';
 import { count, short } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
-import { toMoments, toSince, type Range } from '../../frame/range';
+import { type Range } from '../../frame/range';
 import { change, href, param } from '../../frame/router';
 import { dateTime } from '../../frame/time';
 import { Chart } from '../../components/chart';
@@ -14,8 +14,7 @@ import { ErrorNotice } from '../../components/error-notice';
 import { toService } from '../../components/finding-text';
 import { SloForm } from '../../components/slo-form';
 import { translated } from '../../lib/error-messages';
-import { condition } from '../../lib/query-syntax';
-import { achievedText, alterSlo, type Slo } from '../../lib/slos';
+import { achievedText, alterSlo, toBadRequests, type Slo } from '../../lib/slos';
 import { text } from './texts';
 
 const NONE: never[] = [];
@@ -26,6 +25,10 @@ const minuteOf = (time: string) => dateTime(Date.parse(time)).slice(0, -3);
 export function Detail({ slo, mayChange }: { slo: Slo; mayChange: boolean }) {
   const [action, setAction] = useState<'change' | 'remove' | null>(null);
   const showsRules = param('rules') !== '';
+  const closeForm = (name?: string) => {
+    setAction(null);
+    if (name !== undefined) change({ id: name }, 'replace');
+  };
   const remove = async () => {
     await alterSlo('remove', { name: slo.name });
     change({ id: null }, 'replace');
@@ -45,7 +48,7 @@ export function Detail({ slo, mayChange }: { slo: Slo; mayChange: boolean }) {
         ))}
       </dl>
       <p class="onward">
-        <a href={toBadRequests(slo)}>{text().badTraces[slo.latency ? 'slow' : 'failed']}</a>
+        <a href={toBadRequests(slo, selectedRange())}>{text().badTraces[slo.latency ? 'slow' : 'failed']}</a>
         <a href={toService(slo.service)}>{text().service}</a>
         <a href={href('/alerts', { find: `slo=${slo.name}` })}>{text().alerts}</a>
         <button
@@ -67,7 +70,7 @@ export function Detail({ slo, mayChange }: { slo: Slo; mayChange: boolean }) {
           </>
         )}
       </p>
-      {action === 'change' && <SloForm changed={slo} close={() => setAction(null)} />}
+      {action === 'change' && <SloForm changed={slo} close={closeForm} />}
       {action === 'remove' && (
         <Confirm
           question={text().reallyRemove(slo.name)}
@@ -100,14 +103,6 @@ function selectedRange(): Range | null {
   const start = Date.parse(param('start'));
   const end = Date.parse(param('end'));
   return start < end ? { start, end } : null;
-}
-
-function toBadRequests({ service, route, latency, environment }: Slo): string {
-  const terms = [condition('service', service), route && condition('name', route)];
-  const q = [...terms, latency ? `duration>${latency}` : 'status:error'].filter(Boolean).join(' ');
-  const selected = selectedRange();
-  const times = selected ? toMoments(selected.start, selected.end) : toSince('24h');
-  return href('/traces', { ...times, q, ...(environment && { env: environment }) });
 }
 
 function BurnDown({ slo }: { slo: Slo }) {
