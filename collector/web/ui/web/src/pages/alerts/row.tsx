@@ -6,7 +6,7 @@ import { go, hrefWith } from '../../frame/router';
 import { dateTime } from '../../frame/time';
 import { curves, type Alert, type Alerting, type Curves, type Rule } from './calls';
 import { Detail } from './detail';
-import { groupOf } from '../../lib/alerts';
+import { describeAlert, groupOf } from '../../lib/alerts';
 import { isBeyond, limitOf, writerOf, type Limit } from '../../lib/limit';
 import { when, Why } from './silence';
 import { text } from './texts';
@@ -55,9 +55,10 @@ export function Row({ alert, rule, all, isOpen, hasCurve }: Listed) {
         <a href={address} aria-expanded={isOpen} title={rule.name}>
           {rule.name}
         </a>
-        <p title={summary}>
+        <p title={alert ? describeAlert(alert) : summary}>
+          {/* A long summary is cut, which must not hide the group. */}
+          {alert?.annotations.summary && group && <small>{group} </small>}
           {summary}
-          {alert?.annotations.summary && group && <small> {group}</small>}
         </p>
         {alert && shown.value ? <Spark curves={shown.value} limit={limit} /> : <i />}
         <span>

@@ -70,7 +70,7 @@ export function Why({ silence, all, hasTimes }: { silence: Silence; all: Alertin
   const { by, since, reason, repeat, period } = silence;
   return (
     <p class="remark why">
-      {hasTimes && <b>{text().silenceMark(timesText(silence))} </b>}
+      {hasTimes && <b>{(period.is_active ? text().silencedMark : text().scheduledMark)(timesText(silence))} </b>}
       {period.is_active && !repeat ? text().why(by, when(since), reason) : text().whyScheduled(by, reason)}{' '}
       {silence.made_in
         ? text().madeIn(silence.made_in)

@@ -75,7 +75,8 @@ export const text = texts({
     scheduled: (start: string, end: string) => `scheduled from ${start} to ${end}`,
     repeats: (days: string, hours: string, lastDay: string) =>
       `repeats every ${days || 'day'} ${hours} until ${lastDay}`,
-    silenceMark: (times: string) => `Silence ${times},`,
+    silencedMark: (times: string) => `Silenced ${times},`,
+    scheduledMark: (times: string) => `Silence ${times},`,
     newSilence: 'New silence',
     end: 'Unsilence',
     endAll: 'End all occurrences',
@@ -162,7 +163,8 @@ export const text = texts({
     scheduled: (start: string, end: string) => `${start}부터 ${end}까지 예정`,
     repeats: (days: string, hours: string, lastDay: string) =>
       `${lastDay}까지 ${days ? `매주 ${days}` : '매일'} ${hours} 반복`,
-    silenceMark: (times: string) => `음소거 ${times},`,
+    silencedMark: (times: string) => `음소거 중: ${times},`,
+    scheduledMark: (times: string) => `음소거 예약: ${times},`,
     newSilence: '새 음소거',
     end: '음소거 해제',
     endAll: '반복 전체 해제',
