@@ -100,7 +100,7 @@ test('a click on the outlier of a native histogram says what it is, and opens it
   await page.reload();
   await page.getByRole('link', { name: 'Find payment spans with this duration' }).waitFor();
   await page.getByRole('link', { name: /^Trace at .* \(3.00 s\)/ }).click();
-  await page.waitForURL(`**/ui/trace/${TRACE}`);
+  await page.waitForURL(`**/ui/trace/${TRACE}*`);
   expect(troubles).toEqual([]);
   await context.close();
 });

@@ -94,7 +94,7 @@ test('a metric is found by a word, drawn as people mostly want it, and an exampl
   expect(await page.locator('.series tbody tr').allInnerTexts()).toHaveLength(2);
   expect(await page.locator('.series tbody').innerText()).toContain('job="payment"');
   await page.locator('.chart .ring').first().click();
-  await page.waitForURL(`**/ui/trace/${trace}`);
+  await page.waitForURL(`**/ui/trace/${trace}*`);
   await context.close();
 });
 

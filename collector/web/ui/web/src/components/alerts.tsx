@@ -3,7 +3,7 @@ import { signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
 import { get, type Schemas } from '../api/client';
 import { useLoad } from '../frame/load';
-import { carried, now } from '../frame/range';
+import { now } from '../frame/range';
 import { href } from '../frame/router';
 import { texts } from '../frame/texts';
 import { dateTime } from '../frame/time';
@@ -66,7 +66,7 @@ export function Alerts({ service }: { service?: string }) {
         .map(({ id, name, annotations, labels, since }) => (
           <div key={id} class="finding calmly">
             <p>
-              <a href={href('/alerts', { ...carried(), open: id, rule: name })}>
+              <a href={href('/alerts', { open: id, rule: name })}>
                 <b>{name}</b>
               </a>{' '}
               {describeAlert({ annotations, labels })} · {text().since(dateTime(Date.parse(since)))}
@@ -75,7 +75,7 @@ export function Alerts({ service }: { service?: string }) {
         ))}
       {more > 0 && (
         <p class="remark">
-          <a href={href('/alerts', { ...carried(), service })}>{text().more(more)}</a>
+          <a href={href('/alerts', { service })}>{text().more(more)}</a>
         </p>
       )}
     </>

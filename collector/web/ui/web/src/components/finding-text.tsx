@@ -1,6 +1,6 @@
 // Describes findings in words, and builds their links. A headline has only figures that a search or a PromQL query gives too.
 import { count, duration, share, short } from '../frame/figures';
-import { carried, toIncident, toMoments, type Range } from '../frame/range';
+import { toIncident, toMoments, type Range } from '../frame/range';
 import { href, hrefOf } from '../frame/router';
 import { plural, texts } from '../frame/texts';
 import {
@@ -154,12 +154,11 @@ export function perMinute({ affected }: Fault['during'], time: Fault['counted'])
 
 /** A search over exactly this time, so that it counts what a finding counted. */
 export const toSearch = (page: '/traces' | '/logs', q: string, { start, end }: Range) =>
-  href(page, { ...carried(), ...toMoments(start, end), q });
+  href(page, { ...toMoments(start, end), q });
 
-export const toService = (service: string) => hrefOf('/service', service, carried());
+export const toService = (service: string) => hrefOf('/service', service);
 
-export const toStatements = (filters: { database?: string; service?: string }) =>
-  href('/statements', { ...carried(), ...filters });
+export const toStatements = (filters: { database?: string; service?: string }) => href('/statements', filters);
 
 /** The address of an incident. Its times are absolute, so it works tomorrow. They include the deployment before it. */
 export function toFault(fault: Fault, within: Range): string {
@@ -174,7 +173,6 @@ export function toFault(fault: Fault, within: Range): string {
   return hrefOf('/incident', fault.service, {
     id: fault.id,
     at: fault.since,
-    ...carried(),
     ...minutes,
     env: fault.environment,
   });
@@ -330,9 +328,7 @@ export function summariseFault(fault: Fault, within: Range, affects = fault.pass
     id: `${fault.id} ${fault.until}`,
     href: toFault(fault, within),
     onward: text().open,
-    place: fault.infrastructure
-      ? objectLink(fault.infrastructure, { ...carried(), env: fault.environment })
-      : undefined,
+    place: fault.infrastructure ? objectLink(fault.infrastructure, { env: fault.environment }) : undefined,
     service,
     environment: fault.environment,
     what: whatOf(fault),
@@ -384,5 +380,5 @@ export function destination(requested: string, services: string[] = []): string 
     : servicesIn(requested).filter(
         (name) => requested.replace(/^service\s*[:=]\s*/, 'service=') === condition('service', name),
       );
-  return service ? toService(service) : href('/logs', { ...carried(), q: requested });
+  return service ? toService(service) : href('/logs', { q: requested });
 }

@@ -5,7 +5,7 @@ import { environmentName } from '../frame/environment';
 import { duration } from '../frame/figures';
 import { isFile, present } from '../frame/file';
 import { useLoad, type Loaded } from '../frame/load';
-import { carried, type Range } from '../frame/range';
+import { type Range } from '../frame/range';
 import { href, hrefWith } from '../frame/router';
 import { isOpen, trackedRow, type IncidentList, type IncidentRow } from '../lib/incidents';
 import { sought } from '../lib/linked-row';
@@ -95,9 +95,7 @@ export function IncidentTable({ rows, within, list, label = text().incidents, de
       </thead>
       {rows.map((row) => {
         const isExpanded = detail?.id === row.id;
-        const details = detail
-          ? hrefWith({ id: isExpanded ? null : row.id })
-          : href('/incidents', { ...carried(), id: row.id });
+        const details = detail ? hrefWith({ id: isExpanded ? null : row.id }) : href('/incidents', { id: row.id });
         return (
           <tbody key={row.id} class={toneOf(row)} {...sought(isExpanded)}>
             <tr>

@@ -2,6 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { ApiError, get, post, type Schemas } from '../api/client';
+import { readJson } from '../api/json';
 import { keep, kept } from '../frame/kept';
 import { plural, texts } from '../frame/texts';
 import { dateTime, zone } from '../frame/time';
@@ -123,7 +124,7 @@ export function SilenceForm({ labels, caller, mayChange, onCreated, children }: 
   const create = async (matchers: Pick<Matcher, 'name' | 'value'>[]) => {
     if (!caller) keep('author', by.trim());
     const response = await post('/api/v1/silences/add', { matchers, ...timesOf(timing, schedule), reason, by });
-    setAdded((await response.json()) as Schemas['AddedSilence']);
+    setAdded((await readJson(response)) as Schemas['AddedSilence']);
     // Without a reason, another click makes no duplicate.
     setReason('');
     alertChanges.value += 1;

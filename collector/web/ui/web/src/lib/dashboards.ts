@@ -1,7 +1,7 @@
 // The API calls of dashboards, and their addresses.
 import { get, post, UNLIMITED, type Schemas } from '../api/client';
 import { readJson } from '../api/json';
-import { hrefOf, param, type Changes } from '../frame/router';
+import { hrefOf, type Changes } from '../frame/router';
 
 export type Dashboard = Schemas['Dashboard'];
 export type ShownDashboard = Schemas['ShownDashboard'];
@@ -24,7 +24,7 @@ export const defaultsOf = ({ since, environment }: Pick<Dashboard, 'since' | 'en
 });
 
 export const dashboardHref = (dashboard: Pick<Dashboard, 'name' | 'since' | 'environment'>) =>
-  hrefOf('/dashboard', dashboard.name, { ...defaultsOf(dashboard), tz: param('tz') });
+  hrefOf('/dashboard', dashboard.name, defaultsOf(dashboard));
 
 /** A relative range in the one unit that a dashboard stores, such as `90m` for an hour and a half. */
 export function asSince(milliseconds: number): string {

@@ -5,7 +5,7 @@ import { withPrefix } from '../../api/prefix';
 import { duration } from '../../frame/figures';
 import { useKeys } from '../../frame/keys';
 import { useLoad, type Loaded } from '../../frame/load';
-import { carried, range, toIncident } from '../../frame/range';
+import { range, toIncident } from '../../frame/range';
 import { href } from '../../frame/router';
 import { dateTime, written, zone } from '../../frame/time';
 import { Chart } from '../../components/chart';
@@ -50,7 +50,7 @@ export function Detail({
   // The Logs page does not take LogQL.
   const evidence = alert?.link
     ? withPrefix(alert.link)
-    : href(PAGES[rule.signal], { ...carried(), q: rule.signal === 'logql' ? '' : query.trim() });
+    : href(PAGES[rule.signal], { q: rule.signal === 'logql' ? '' : query.trim() });
   const minutes = alert ? toIncident({ since: alert.since, until: null }, { start: 0, end: Date.now() }) : {};
   const head = alert ? `${rule.name}, ${text().since(`${written(Date.parse(alert.since))} (${zone()})`)}` : rule.name;
   const copied = [

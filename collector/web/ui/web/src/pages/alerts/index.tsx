@@ -4,7 +4,7 @@ import { get } from '../../api/client';
 import { count } from '../../frame/figures';
 import { listKeys, useKeys } from '../../frame/keys';
 import { useLoad } from '../../frame/load';
-import { carried, refresh, since } from '../../frame/range';
+import { refresh, since } from '../../frame/range';
 import { change, href, hrefWith, param } from '../../frame/router';
 import { dateTime } from '../../frame/time';
 import { useTitle } from '../../frame/title';
@@ -125,7 +125,7 @@ function Over() {
   return (
     <p class="remark">
       <b>{text().over}</b>{' '}
-      {signal && <a href={href(`/${param('in')}`, { ...carried(), q: param('q') })}>{text().evidence[signal]}</a>}
+      {signal && <a href={href(`/${param('in')}`, { q: param('q') })}>{text().evidence[signal]}</a>}
     </p>
   );
 }

@@ -3,7 +3,7 @@ import { useLayoutEffect, useState } from 'preact/hooks';
 import { environment, post, refuseSharedResults, UNLIMITED } from '../../api/client';
 import { environmentName } from '../../frame/environment';
 import { spelled } from '../../frame/figures';
-import { carried, now, range, refresh, since, useAutoRefresh } from '../../frame/range';
+import { now, range, refresh, since, useAutoRefresh } from '../../frame/range';
 import { change, go, href, hrefOf, named, param } from '../../frame/router';
 import { useTitle } from '../../frame/title';
 import { ChangeError, dropRestOfDoubleClick } from '../../components/change';
@@ -55,7 +55,7 @@ export default function DashboardPage() {
       </div>
       <div class="bar">
         <span>
-          <a href={href('/dashboards', carried())}>{text().all}</a>
+          <a href={href('/dashboards')}>{text().all}</a>
           {shown?.file && ` · ${text().readOnly(shown.file)}`}
         </span>
         {shown && (
@@ -140,8 +140,7 @@ function Settings({ shown: { dashboard, revision }, editing }: { shown: ShownDas
       make: () => ({ settings: { name } }),
       onSaved: () => {
         // The name is also saved by a click that leaves the page.
-        if (named() === dashboard.name)
-          go(hrefOf('/dashboard', name, { ...carried(), edit: param('edit') }), 'replace');
+        if (named() === dashboard.name) go(hrefOf('/dashboard', name, { edit: param('edit') }), 'replace');
       },
     });
   const keepView = () => editing.change({ description: text().keepView, make: () => ({ settings: current }) });

@@ -6,7 +6,7 @@ import { environmentName } from '../../frame/environment';
 import { count } from '../../frame/figures';
 import { isFile } from '../../frame/file';
 import { useLoad } from '../../frame/load';
-import { carried, now } from '../../frame/range';
+import { now } from '../../frame/range';
 import { go, href, hrefOf } from '../../frame/router';
 import { language } from '../../frame/texts';
 import { dateTime } from '../../frame/time';
@@ -79,7 +79,7 @@ export function HowToPin({ children }: { children: string }) {
       {Object.entries(text().pages).map(([path, name], index) => (
         <span key={path}>
           {index > 0 && ', '}
-          <a href={href(path, carried())}>{name}</a>
+          <a href={href(path)}>{name}</a>
         </span>
       ))}
     </p>

@@ -1,7 +1,7 @@
 // The frame of one panel. A panel loads by itself, and neither its errors nor its delays reach the others.
 import { useErrorBoundary, useState } from 'preact/hooks';
 import { ApiError } from '../../api/client';
-import { carried, range } from '../../frame/range';
+import { range } from '../../frame/range';
 import { href, type Changes } from '../../frame/router';
 import { zone } from '../../frame/time';
 import { CreateChartAlert } from '../../components/create-alert';
@@ -29,7 +29,7 @@ interface PanelFrameProps {
 export function PanelFrame({ id, panel, refreshes, controls }: PanelFrameProps) {
   const [isTarget, setTarget] = useState(false);
   const page = pageOf(panel);
-  const hrefWith = (changes: Changes) => href(page.path, { ...carried(), ...page.params, ...changes });
+  const hrefWith = (changes: Changes) => href(page.path, { ...page.params, ...changes });
   const within = range();
   const high = panel.height * ROW - HEADING;
   const dragOver = (event: DragEvent) => {

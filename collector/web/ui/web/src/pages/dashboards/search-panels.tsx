@@ -1,7 +1,7 @@
 // The panels of searches: volume, records, patterns, traces, the heatmap of durations, and what pipes make.
 import { get, type Record_ } from '../../api/client';
 import { count, duration } from '../../frame/figures';
-import { carried, toMoments } from '../../frame/range';
+import { toMoments } from '../../frame/range';
 import { change, href } from '../../frame/router';
 import { dateTime, ofNanoseconds } from '../../frame/time';
 import { durationsOverTime, Heatmap } from '../../components/heatmap';
@@ -241,7 +241,7 @@ function Traces(props: PanelProps) {
                 name={(trace.root ?? trace.first)?.name}
                 detail={text().spans(count(trace.spans))}
                 nanoseconds={trace.duration_nano}
-                to={href(`/trace/${trace.trace_id}`, { tz: carried().tz })}
+                to={href(`/trace/${trace.trace_id}`)}
               />
             ))}
           </ol>

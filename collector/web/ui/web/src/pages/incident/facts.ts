@@ -2,9 +2,9 @@
 // Each is counted; what is not known is left out. The page and the text for a chat say the same.
 import { present } from '../../frame/file';
 import { bytes, count, duration, share, short } from '../../frame/figures';
-import { carried, toMoments, type Range } from '../../frame/range';
+import { toMoments, type Range } from '../../frame/range';
 import { href, hrefOf, hrefWith } from '../../frame/router';
-import { clock, day, dateTime, zone, zoneName } from '../../frame/time';
+import { clock, dateTime, day, dateTime, zone, zoneName } from '../../frame/time';
 import { toFaultComparison } from '../../lib/compare-link';
 import { countedOf, hasBadSpans, rangeOf, sharedByAll, type Fault, type NewPattern } from '../../lib/findings';
 import { objectLink, objectText, reasonText, toHost, toPod, type ProblemFacts } from '../../lib/infrastructure';
@@ -121,8 +121,7 @@ function searchesOf({ fault, range }: Known): Fact['links'] {
     href: toSearch('/traces', q, time),
     text: label,
   });
-  if (detail?.kind === 'metric')
-    return [{ href: href('/metrics', { ...carried(), q: detail.q }), text: text().viewMetric }];
+  if (detail?.kind === 'metric') return [{ href: href('/metrics', { q: detail.q }), text: text().viewMetric }];
   if (fault.infrastructure) return [];
   if (hasBadSpans(fault)) return [spans(text().affectedSpans, fault.q), spans(text().allSpans, fault.q_all || fault.q)];
   return [
@@ -152,7 +151,7 @@ function where({ located }: Known): Fact {
 function since({ fault, range }: Known): Fact {
   const { start, end } = timeOf(fault, range);
   const state = fault.until
-    ? text().ended(clock(end), duration(Math.max(1, Math.round((end - start) / 1000)) * 1e9))
+    ? text().ended(dateTime(end), duration(Math.max(1, Math.round((end - start) / 1000)) * 1e9))
     : text().goesOn(dateTime(Math.min(range.end, present())));
   const isBehind = !fault.until && present() - range.end > MINUTE;
   // A range of many days would make its cells too wide to find a short fault.
@@ -294,7 +293,6 @@ function before({ fault, lastTime }: Known): Fact {
   const then = hrefOf('/incident', fault.service, {
     id: fault.id,
     at: new Date(lastTime).toISOString(),
-    ...carried(),
     ...toMoments(lastTime - 45 * MINUTE, lastTime + 10 * MINUTE),
   });
   return {
@@ -309,8 +307,8 @@ export function chatText(known: Known, address: string): string[] {
   const { fault } = known;
   const start = Date.parse(fault.since);
   const headline = fault.until
-    ? text().between(whatOf(fault), clock(start), clock(Date.parse(fault.until)))
-    : text().headline(whatOf(fault), clock(start));
+    ? text().between(whatOf(fault), dateTime(start), dateTime(Date.parse(fault.until)))
+    : text().headline(whatOf(fault), dateTime(start));
   const head = `${fault.service}: ${headline} (${day(start)}, ${zoneName(zone())})${fault.until ? '' : `, ${text().going}`}`;
   // What senders wrote must not add lines of its own.
   return [

@@ -3,7 +3,7 @@
 import { isFile } from '../../frame/file';
 import { useKeys } from '../../frame/keys';
 import { useLoad } from '../../frame/load';
-import { carried, now, range, rangeParams, refresh, toMoments, useAutoRefresh, type Range } from '../../frame/range';
+import { now, range, rangeParams, refresh, toMoments, useAutoRefresh, type Range } from '../../frame/range';
 import { go, href, hrefWith, named, param } from '../../frame/router';
 import { dateTime, zone } from '../../frame/time';
 import { useTitle } from '../../frame/title';
@@ -48,7 +48,7 @@ export default function IncidentPage() {
     found: await findings(within, signal),
     range: within,
     of,
-    chosen: JSON.stringify(carried()),
+    chosen: JSON.stringify(['since', 'start', 'end', 'tz'].map(param)),
   }));
   useAutoRefresh({ isLoading });
   const at = Date.parse(param('at'));
@@ -92,8 +92,7 @@ export default function IncidentPage() {
             <PartialNotice reason={value.found.cut_short} onward={again} />
           ) : isInfrastructure ? (
             <p class="cut">
-              {text().absentMetrics}{' '}
-              <a href={href('/infrastructure', { ...carried(), q: service })}>{text().infrastructure}</a>
+              {text().absentMetrics} <a href={href('/infrastructure', { q: service })}>{text().infrastructure}</a>
             </p>
           ) : (
             <p class="cut">
@@ -177,10 +176,7 @@ function Incident({ fault, found, range: within, of }: { fault: Fault; found: Fi
   ].slice(0, 6);
   const address =
     location.origin +
-    hrefWith({ id: fault.id, at: fault.since, ...carried(), ...toMoments(within.start, within.end) }).replaceAll(
-      '%3A',
-      ':',
-    );
+    hrefWith({ id: fault.id, at: fault.since, ...toMoments(within.start, within.end) }).replaceAll('%3A', ':');
   const [head, ...lines] = chatText(known, address);
   const counts = [
     alerts.value?.length ? text().alerts(alerts.value.length) : '',

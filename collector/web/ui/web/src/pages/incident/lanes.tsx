@@ -1,7 +1,7 @@
 // One time line: what fails, what was deployed, what restarted, and which alerts fired. A thin alert is pending, a thick one fires.
 import type { ComponentChildren } from 'preact';
 import { bytes, count, share } from '../../frame/figures';
-import { carried, type Range } from '../../frame/range';
+import { type Range } from '../../frame/range';
 import { href } from '../../frame/router';
 import { clock, dateTime, zone } from '../../frame/time';
 import { countsRestarts, isOutage, type Fault, type Findings } from '../../lib/findings';
@@ -76,7 +76,7 @@ export function Lanes({ fault, lanes, drawn, range, releases, restarted, alerts,
           <Event
             key={alert.name}
             name={
-              <a href={href('/alerts', { ...carried(), rule: alert.name })} title={alert.name}>
+              <a href={href('/alerts', { rule: alert.name })} title={alert.name}>
                 {alert.name}
               </a>
             }

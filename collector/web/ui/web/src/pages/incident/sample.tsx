@@ -3,8 +3,8 @@ import { useMemo } from 'preact/hooks';
 import type { Record_ } from '../../api/client';
 import { count, duration } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
-import { carried, type Range } from '../../frame/range';
-import { change, href, param } from '../../frame/router';
+import { type Range } from '../../frame/range';
+import { change, href } from '../../frame/router';
 import { precise } from '../../frame/time';
 import { toSearch } from '../../components/finding-text';
 import { countedOf, type Fault } from '../../lib/findings';
@@ -79,7 +79,7 @@ export function Sample({ fault, range, traces }: { fault: Fault; range: Range; t
     left: `${(from / tree.length) * 100}%`,
     width: `${((to - from) / tree.length) * 100}%`,
   });
-  const toTrace = (span?: string) => href(`/trace/${root.span.trace_id}`, { span, tz: param('tz') });
+  const toTrace = (span?: string) => href(`/trace/${root.span.trace_id}`, { span });
   const other = all
     .slice(all.indexOf(chosen) + 1)
     .concat(all)
@@ -158,7 +158,6 @@ export function Sample({ fault, range, traces }: { fault: Fault; range: Range; t
         <a href={toSearch('/traces', fault.q, countedOf(fault, range))}>{text().allTraces}</a>
         <a
           href={href('/logs', {
-            ...carried(),
             q: `service in (${servicesOf(fault).slice(0, 20).map(valueText).join(', ')})`,
           })}
         >

@@ -1,5 +1,6 @@
 // The lines of a chart of a host, a workload or a pod. The server writes the queries.
 import type { Range } from '../../frame/range';
+import { followingStep } from '../../lib/histogram-queries';
 import type { Details } from '../../lib/infrastructure';
 import { queryRange, timesOf, type Measured } from '../../lib/samples';
 
@@ -31,7 +32,9 @@ const peak = ({ values }: Curve) => Math.max(0, ...values.map((value) => value ?
 
 export async function curvesOf({ queries }: ChartQueries, range: Range, signal: AbortSignal): Promise<Curves> {
   const times = timesOf(range, POINTS);
-  return arranged(queries, await Promise.all(queries.map(({ q }) => queryRange(q, times, signal))), times);
+  const step = (times[1] ?? 0) - (times[0] ?? 0);
+  const results = await Promise.all(queries.map(({ q }) => queryRange(followingStep(q, step), times, signal)));
+  return arranged(queries, results, times);
 }
 
 /** Keeps the highest lines, in the order of their names so that colours stay. Their bounds follow, and equal ones become one. */

@@ -122,7 +122,7 @@ export async function* changeLetters(place: Place, action: Action, sequences: nu
   for (let start = 0; start < sequences.length; start += BATCH) {
     const batch = { sequences: sequences.slice(start, start + BATCH) };
     const response = await postToBridge('queues', place.queue, `${lettersOf(place)}/${action}`, batch);
-    yield ((await response.json()) as { count: number }).count;
+    yield ((await readJson(response)) as { count: number }).count;
   }
 }
 

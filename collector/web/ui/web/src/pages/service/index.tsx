@@ -1,7 +1,7 @@
 // One service: its findings, its requests over time, its operations, instances and runtime, its neighbours and what it logs.
 import { useKeys } from '../../frame/keys';
 import { useLoad } from '../../frame/load';
-import { carried, isAutoRefresh, now, range, refresh, toSince, useAutoRefresh } from '../../frame/range';
+import { isAutoRefresh, now, range, refresh, toSince, useAutoRefresh } from '../../frame/range';
 import { go, href, hrefWith, named, param } from '../../frame/router';
 import { zone } from '../../frame/time';
 import { useTitle } from '../../frame/title';
@@ -104,7 +104,7 @@ function Service({ service }: { service: string }) {
       {isAbsent ? (
         <p class="remark">
           <b>{text().absent(service)}</b> <a href={hrefWith(toSince('24h'))}>{text().day}</a> ·{' '}
-          <a href={href('/services', carried())}>{text().all}</a>
+          <a href={href('/services')}>{text().all}</a>
         </p>
       ) : (
         <div class={[portrait, runtime].some((load) => load.isLate && load.value) ? 'service late' : 'service'}>
@@ -119,22 +119,22 @@ function Service({ service }: { service: string }) {
               {running < all && ` (${text().ended(all - running)})`}
               {facts.map((fact) => `, ${fact}`)}
             </span>
-            <a href={href('/logs', { ...carried(), q: own })}>{text().logs}</a>
-            {series && <a href={href('/traces', { ...carried(), q: own, order: 'slowest' })}>{text().slowest}</a>}
+            <a href={href('/logs', { q: own })}>{text().logs}</a>
+            {series && <a href={href('/traces', { q: own, order: 'slowest' })}>{text().slowest}</a>}
             {series && (
               <a href={common}>
                 {text().common} <kbd>c</kbd>
               </a>
             )}
-            <a href={href('/exceptions', { ...carried(), service })}>{text().exceptions}</a>
+            <a href={href('/exceptions', { service })}>{text().exceptions}</a>
             <a href={toStatements({ service })}>{text().statements}</a>
             {workloads.slice(0, WORKLOADS_MAX).map((workload) => (
               <a key={toWorkload(workload)} href={toWorkload(workload)}>
                 {workloads.length > 1 ? `${workload.kind} ${workload.namespace}/${workload.name}` : text().workload}
               </a>
             ))}
-            <a href={href('/alerts', { ...carried(), service })}>{text().alerts}</a>
-            <a href={href('/metrics', { ...carried(), of: runtime.value?.q_metrics })}>{text().metrics}</a>
+            <a href={href('/alerts', { service })}>{text().alerts}</a>
+            <a href={href('/metrics', { of: runtime.value?.q_metrics })}>{text().metrics}</a>
           </div>
           {instance && runtime.of?.endsWith(` ${instance}`) && (
             <p class="remark narrowed" role="status">

@@ -1,7 +1,7 @@
 // The instances of a service, each with its own requests and what it uses. A click on one narrows the page to it.
 import { present } from '../../frame/file';
 import { bytes, count, duration, share } from '../../frame/figures';
-import { carried, toMoments, type Range } from '../../frame/range';
+import { toMoments, type Range } from '../../frame/range';
 import { href, hrefWith } from '../../frame/router';
 import { dateMinute, dateTime, period } from '../../frame/time';
 import { rateText, took } from '../../components/finding-text';
@@ -94,7 +94,6 @@ export function Instances({ service, runtime, range }: { service: string; runtim
           {text().restarted(newest.instance.name || service, dateTime(newest.time))}{' '}
           <a
             href={href('/logs', {
-              ...carried(),
               ...toMoments(newest.time - BEFORE_RESTART_MS, newest.time),
               q: recordsOf(service, newest.instance),
             })}
@@ -109,8 +108,7 @@ export function Instances({ service, runtime, range }: { service: string; runtim
 
 function Requests({ service, instance }: { service: string; instance: ServiceInstance }) {
   const { requests, errors, rate_per_s, p95_nano } = instance;
-  const traces = (and: string, order = '') =>
-    href('/traces', { ...carried(), q: recordsOf(service, instance) + and, order });
+  const traces = (and: string, order = '') => href('/traces', { q: recordsOf(service, instance) + and, order });
   return (
     <>
       <td class="rate" title={count(requests)}>

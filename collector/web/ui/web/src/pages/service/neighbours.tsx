@@ -1,6 +1,6 @@
 // Who calls a service, whom it calls, and what its sidecar did.
 import { count, share } from '../../frame/figures';
-import { carried, type Range } from '../../frame/range';
+import { type Range } from '../../frame/range';
 import { href } from '../../frame/router';
 import { period } from '../../frame/time';
 import { isSlower } from '../../lib/request-series';
@@ -47,7 +47,6 @@ export function Neighbours({ title, service, all, shown }: NeighboursProps) {
                   : one.kind === 'database'
                     ? toStatements({ database: one.name, service })
                     : href('/traces', {
-                        ...carried(),
                         q: `${condition('service', service)} ${callsOf(one.name, one.kind)}`,
                       })
               }
@@ -71,7 +70,7 @@ export function Neighbours({ title, service, all, shown }: NeighboursProps) {
 }
 
 export function Sidecar({ service, proxy }: { service: string; proxy: ProxyFigures }) {
-  const traces = (and: string) => href('/traces', { ...carried(), q: `${condition('service', service)} ${and}` });
+  const traces = (and: string) => href('/traces', { q: `${condition('service', service)} ${and}` });
   const facts = [
     refusedIn(proxy) > 0 && text().refused(count(refusedIn(proxy)), count(proxy.requests)),
     proxy.p50_nano !== null && text().adds(took(proxy.p50_nano)),

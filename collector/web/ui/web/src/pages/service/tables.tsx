@@ -2,7 +2,6 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { count, share } from '../../frame/figures';
-import { carried } from '../../frame/range';
 import { href } from '../../frame/router';
 import { dateMinute, period } from '../../frame/time';
 import { isSlower, type Series } from '../../lib/request-series';
@@ -71,7 +70,6 @@ export function Operations({
           {rows.map(({ name, kind, requests, errors, rate_per_s, p50_nano, p95_nano, usually }) => {
             const traces = (and = '', order = '') =>
               href('/traces', {
-                ...carried(),
                 q: `${own} ${condition('name', name)}${and}`,
                 order,
               });

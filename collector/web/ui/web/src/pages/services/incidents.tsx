@@ -1,7 +1,7 @@
 // The top of the first page: the few incidents that matter most. The tracked ones do not wait for the findings of the range.
 import { useMemo, useState } from 'preact/hooks';
 import { isFile } from '../../frame/file';
-import { carried, rangeParams, type Range } from '../../frame/range';
+import { rangeParams, type Range } from '../../frame/range';
 import { href, param } from '../../frame/router';
 import { ErrorNotice } from '../../components/error-notice';
 import { Looking } from '../../components/finding-banner';
@@ -55,7 +55,7 @@ export function TopIncidents({ within, found, calm, isBelowInUse }: Props) {
             </button>
           ) : (
             total > 0 && (
-              <a class="act" href={href('/incidents', carried())}>
+              <a class="act" href={href('/incidents')}>
                 {text().all(total - shown.length)}
               </a>
             )

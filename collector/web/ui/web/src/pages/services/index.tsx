@@ -2,7 +2,7 @@
 import { useMemo, useRef } from 'preact/hooks';
 import { count, share } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
-import { carried, isAutoRefresh, now, range, refresh, useAutoRefresh } from '../../frame/range';
+import { isAutoRefresh, now, range, refresh, useAutoRefresh } from '../../frame/range';
 import { go, href } from '../../frame/router';
 import { texts } from '../../frame/texts';
 import { dateMinute, dateTime, period, zone } from '../../frame/time';
@@ -158,9 +158,8 @@ export default function Services() {
       <Alerts />
       {value && value.services.length === 0 && (
         <p class="remark">
-          <b>{text().none}</b> <a href={href('/logs', carried())}>{text().logs}</a> ·{' '}
-          <a href={href('/infrastructure', carried())}>{text().infrastructure}</a> ·{' '}
-          <a href={href('/welcome')}>{text().send}</a>
+          <b>{text().none}</b> <a href={href('/logs')}>{text().logs}</a> ·{' '}
+          <a href={href('/infrastructure')}>{text().infrastructure}</a> · <a href={href('/welcome')}>{text().send}</a>
         </p>
       )}
       {value && value.services.length > 0 && (
@@ -171,7 +170,7 @@ export default function Services() {
           <Map overview={value} />
           <Table overview={value} />
           <p class="remark">
-            {text().onlyLogs} <a href={href('/logs', carried())}>{text().logs}</a>
+            {text().onlyLogs} <a href={href('/logs')}>{text().logs}</a>
           </p>
           <Proxies graph={value.graph} />
           {value.cutShort && <PartialNotice reason={value.cutShort} onward={again} />}
@@ -183,9 +182,7 @@ export default function Services() {
 
 function toNode(name: string, kind: NonNullable<Row['kind']>): string {
   if (kind === 'service') return toService(name);
-  return kind === 'database'
-    ? toStatements({ database: name })
-    : href('/traces', { ...carried(), q: callsOf(name, kind) });
+  return kind === 'database' ? toStatements({ database: name }) : href('/traces', { q: callsOf(name, kind) });
 }
 
 /** The lines that the map writes below the figures of each node. */
@@ -294,7 +291,6 @@ function Table({
   const isService = (one: Row) => one.kind === undefined;
   const traces = (one: Row, and = '') =>
     href('/traces', {
-      ...carried(),
       q: `${isService(one) ? condition('service', one.service) : callsOf(one.service, one.kind)}${and}`,
     });
   const refused = refusedCalls(graph.edges);

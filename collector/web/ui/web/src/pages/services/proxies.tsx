@@ -1,7 +1,6 @@
 // What sidecars and gateways did, apart from the figures of their services: the time in them, retries and refusals.
 import { Fragment } from 'preact';
 import { count, duration, short } from '../../frame/figures';
-import { carried } from '../../frame/range';
 import { href } from '../../frame/router';
 import { texts } from '../../frame/texts';
 import { proxyText, refusedIn } from '../../lib/proxies';
@@ -61,7 +60,7 @@ export function Proxies({ graph }: { graph: Graph }) {
                 <a
                   class={colourOf(name)}
                   title={name}
-                  href={href('/traces', { ...carried(), q: `${condition('service', name)} outrigger.proxy:*` })}
+                  href={href('/traces', { q: `${condition('service', name)} outrigger.proxy:*` })}
                 >
                   {name}
                 </a>
@@ -89,7 +88,7 @@ export function Proxies({ graph }: { graph: Graph }) {
 export function RefusedCalls({ callee, calls, callers }: { callee: string; calls: number; callers: string[] }) {
   const q = `${anyOf([...callers, callee])} outrigger.proxy.refusal:*`;
   return (
-    <a class="to-it" title={proxyText().callsRefused(count(calls))} href={href('/traces', { ...carried(), q })}>
+    <a class="to-it" title={proxyText().callsRefused(count(calls))} href={href('/traces', { q })}>
       <b>{proxyText().refused(calls < 1000 ? count(calls) : short(calls))}</b>
     </a>
   );
@@ -102,8 +101,7 @@ function anyOf(services: string[]): string {
 
 /** `services` are those whose proxies may have refused the requests. */
 function Cells({ proxy, services }: { proxy: ProxyFigures; services: string[] }) {
-  const refused = (reason: string) =>
-    href('/traces', { ...carried(), q: `${anyOf(services)} outrigger.proxy.refusal=${reason}` });
+  const refused = (reason: string) => href('/traces', { q: `${anyOf(services)} outrigger.proxy.refusal=${reason}` });
   return (
     <>
       <td>{count(proxy.requests)}</td>
