@@ -4,7 +4,7 @@ import { present } from '../../frame/file';
 import { bytes, count, duration, share, short } from '../../frame/figures';
 import { toMoments, type Range } from '../../frame/range';
 import { href, hrefOf, hrefWith } from '../../frame/router';
-import { clock, dateTime, day, dateTime, zone, zoneName } from '../../frame/time';
+import { clock, dateTime, day, zone, zoneName } from '../../frame/time';
 import { toFaultComparison } from '../../lib/compare-link';
 import { countedOf, hasBadSpans, rangeOf, sharedByAll, type Fault, type NewPattern } from '../../lib/findings';
 import { objectLink, objectText, reasonText, toHost, toPod, type ProblemFacts } from '../../lib/infrastructure';

@@ -4,7 +4,7 @@ import type { Record_ } from '../../api/client';
 import { count, duration } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
 import { type Range } from '../../frame/range';
-import { change, href } from '../../frame/router';
+import { change, href, param } from '../../frame/router';
 import { precise } from '../../frame/time';
 import { toSearch } from '../../components/finding-text';
 import { countedOf, type Fault } from '../../lib/findings';
