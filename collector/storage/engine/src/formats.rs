@@ -14,6 +14,7 @@ pub(crate) mod name_set;
 pub(crate) mod overhang;
 pub(crate) mod part;
 pub(crate) mod part_format;
+pub(crate) mod select;
 pub mod series;
 pub(crate) mod shred;
 pub(crate) mod text_numbers;

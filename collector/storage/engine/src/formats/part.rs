@@ -10,7 +10,7 @@
 //!   records of one service are adjacent, which compresses better. No reader relies on that;
 //! - a row group is read column by column, and only the columns that are asked for;
 //! - our own decoders (`flat_column`, `list_column`) return what the Parquet library would. Anything they do not
-//!   recognise, including damage, is left to the library;
+//!   recognise, including damage, is left to the library (`library_column`);
 //! - our own encoder (`pack`) writes forms that both can read.
 //!
 //! Start at [`write_part`] for writing, at [`merge_parts()`] for merging, at [`Part::open`] for reading.
@@ -21,6 +21,7 @@ mod checksums;
 pub(crate) mod chunk_pages;
 mod clustering;
 mod column_characters;
+mod column_types;
 mod column_values;
 mod error;
 mod flat_column;
@@ -32,6 +33,7 @@ pub(crate) mod index_cache;
 pub(crate) mod index_file;
 mod inventory;
 mod left_out;
+mod library_column;
 mod list_column;
 mod merge_keys;
 mod merge_parts;

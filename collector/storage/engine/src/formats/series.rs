@@ -23,7 +23,7 @@ mod overlap;
 mod pages;
 mod part;
 mod reader;
-mod schema;
+pub(crate) mod schema;
 mod write;
 
 pub use decimal::{EXPONENT_MAX, scaled, unscaled};

@@ -30,7 +30,7 @@ pub(crate) use numbers::{may_spell, put_double};
 pub(crate) use references::{ReferencedColumns, is_reference, is_time_reference};
 pub(crate) use sample::LineSample;
 pub(crate) use skeleton::{Placeholder, Skeleton};
-pub(crate) use write::{Bodies, ShreddedColumns, Shredder, shred, spread};
+pub(crate) use write::{Bodies, ShreddedColumns, Shredder, shred};
 
 #[cfg(test)]
 mod tests;

@@ -11,9 +11,10 @@ use crate::formats::attributes::{AttributeColumn, Strings, downcast};
 use crate::formats::layout::COMMON_COLUMNS;
 use crate::formats::name_set::NameSet;
 use crate::formats::part::{MESSAGE_PAGE_RECORDS, StoredGroup};
+use crate::formats::select::spread;
 use crate::formats::shred::{
     BodyKey, BodyKind, Placeholder, ReferencedColumns, ShreddedColumns, Skeleton, Spelling, is_reference,
-    is_time_reference, may_spell, put_double, spread,
+    is_time_reference, may_spell, put_double,
 };
 use crate::limits::{HEAD_LOCATIONS_MAX, LINES_PER_UNSHAPED_MIN};
 use arrow_array::builder::StringBuilder;

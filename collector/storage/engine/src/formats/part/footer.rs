@@ -9,6 +9,7 @@
 use crate::formats::layout::Layout;
 use crate::formats::part::checksums::{ChunkChecksums, has_possible_positions};
 use crate::formats::part::chunk_pages::{ChunkFormat, PagePacking};
+use crate::formats::part::column_types;
 use crate::formats::part::error::PartError;
 use crate::formats::part::group_facts::GroupFacts;
 use crate::formats::part::index_file::{check, number, read_at};
@@ -17,8 +18,6 @@ use crate::formats::part::schema::{FileLayout, reading_schema};
 use crate::formats::part::thrift::is_whole_struct;
 use arrow_schema::SchemaRef;
 use basics::{Disk, OpenMode};
-use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions};
-use parquet::arrow::parquet_to_arrow_schema;
 use parquet::file::metadata::{ColumnChunkMetaData, ParquetMetaData, ParquetMetaDataReader};
 use parquet::schema::types::{SchemaDescPtr, SchemaDescriptor};
 use std::ops::Range;
@@ -92,7 +91,7 @@ impl<'a> Footer<'a> {
     /// Decodes only the columns.
     pub(crate) fn schema(&self, layout: &Layout) -> Result<FileSchema, PartError> {
         let parquet = self.decode(|| ParquetMetaDataReader::decode_schema(&self.bytes))?;
-        let stored = self.decode(|| parquet_to_arrow_schema(&parquet, None))?;
+        let stored = self.decode(|| column_types::from_parquet(&parquet))?;
         let arrow = Arc::new(reading_schema(&stored, FileLayout::new(layout).first_typed()));
         Ok(FileSchema { arrow, leaves: leaves(&parquet), parquet })
     }
@@ -104,13 +103,6 @@ impl<'a> Footer<'a> {
             return Err(PartError::malformed(self.path, "a column chunk has a negative offset or length"));
         }
         Ok(metadata)
-    }
-
-    /// Like [`Footer::metadata`], for the library's reader.
-    pub(crate) fn reader_metadata(&self, schema: &FileSchema) -> Result<ArrowReaderMetadata, PartError> {
-        let metadata = Arc::new(self.metadata()?);
-        let options = ArrowReaderOptions::new().with_schema(schema.arrow.clone());
-        self.decode(|| ArrowReaderMetadata::try_new(metadata, options))
     }
 
     /// Lists the chunks of a file of `file_bytes`. Fails unless it has these columns and row groups.

@@ -9,6 +9,7 @@ use crate::formats::part::schema::DICTIONARY_BYTES;
 use crate::formats::part::stream_numbers::StreamNumbers;
 use crate::formats::part::words::UNSHAPED;
 use crate::formats::part::write::RowAt;
+use crate::formats::select::{Position, interleave};
 use crate::formats::text_numbers::TextNumbers;
 use arrow_array::builder::StringBuilder;
 use arrow_array::types::Int32Type;
@@ -18,7 +19,6 @@ use arrow_array::{
 };
 use arrow_buffer::{BooleanBufferBuilder, NullBuffer};
 use arrow_schema::DataType;
-use arrow_select::interleave::interleave;
 use model::ValueKind;
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -74,7 +74,7 @@ impl<'a> Gatherer<'a> {
                 match arrays[0].data_type() {
                     DataType::FixedSizeBinary(8) => pick_ids::<8>(&arrays, &used),
                     DataType::FixedSizeBinary(16) => pick_ids::<16>(&arrays, &used),
-                    _ => pick(&arrays, &used.positions),
+                    _ => interleave(&arrays, &used.positions),
                 }
             })
             .collect();
@@ -101,7 +101,7 @@ impl<'a> Gatherer<'a> {
         }
         let orders: Vec<&dyn Array> = conformed.iter().map(|conformed| &*conformed.order).collect();
         let rests: Vec<&dyn Array> = conformed.iter().map(|conformed| &*conformed.rest).collect();
-        columns.extend([pick(&orders, &used.positions), pick(&rests, &used.positions)]);
+        columns.extend([interleave(&orders, &used.positions), interleave(&rests, &used.positions)]);
         let longest = batches.iter().map(|batch| batch.len()).max().unwrap_or_default();
         let mut nulls: HashMap<DataType, ArrayRef> = HashMap::new();
         let mut distinct_bytes = 0;
@@ -128,7 +128,7 @@ impl<'a> Gatherer<'a> {
                     .map(|conformed| conformed.typed[number].clone().unwrap_or_else(|| null.clone()))
                     .collect();
                 let arrays: Vec<&dyn Array> = arrays.iter().map(|array| &**array).collect();
-                pick(&arrays, &used.positions)
+                interleave(&arrays, &used.positions)
             });
         }
         facts.text_bytes = columns.iter().skip(DESCRIBED_END).map(text_bytes).sum::<u64>() + distinct_bytes;
@@ -147,7 +147,7 @@ const DESCRIBED_END: usize = 6;
 /// The batches that some records are in, and each record's position in them.
 struct UsedBatches {
     batches: Vec<usize>,
-    positions: Vec<(usize, usize)>,
+    positions: Vec<Position>,
     /// The same by batch, so that a column is looked at once for each batch.
     moves: Vec<Vec<Move>>,
 }
@@ -163,7 +163,7 @@ impl UsedBatches {
     fn new(count: usize, rows: &[RowAt]) -> UsedBatches {
         let mut numbers: Vec<Option<usize>> = vec![None; count];
         let mut batches = Vec::new();
-        let positions: Vec<(usize, usize)> = rows
+        let positions: Vec<Position> = rows
             .iter()
             .map(|at| {
                 let number = *numbers[at.batch()].get_or_insert_with(|| {
@@ -205,11 +205,6 @@ impl UsedBatches {
         }
         found
     }
-}
-
-fn pick(columns: &[&dyn Array], positions: &[(usize, usize)]) -> ArrayRef {
-    interleave(columns, positions)
-        .expect("columns of one layout have one type, and a row group's texts stay far below what offsets can count")
 }
 
 fn pick_ids<const WIDTH: usize>(columns: &[&dyn Array], used: &UsedBatches) -> ArrayRef

@@ -10,6 +10,7 @@ use crate::formats::part::footer::{ChunkEntry, ChunkTable};
 use crate::formats::part::group_facts::GroupFacts;
 use crate::formats::part::index_file::Section;
 use crate::formats::part::inventory::Inventory;
+use crate::formats::part::library_column::LibraryColumn;
 use crate::formats::part::list_column::{ListColumn, rows_with_text};
 use crate::formats::part::open::{Contents, OpenFile, Ranges};
 use crate::formats::part::records_file::PackedChunk;
@@ -26,9 +27,7 @@ use arrow_buffer::{BooleanBuffer, BooleanBufferBuilder};
 use arrow_schema::DataType;
 use bytes::Bytes;
 use model::{Stream, TimeRange, ValueKind};
-use parquet::arrow::ProjectionMask;
-use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ParquetRecordBatchReaderBuilder, RowSelection};
-use parquet::errors::ParquetError;
+use parquet::file::metadata::ParquetMetaData;
 use std::ops::Range;
 use std::sync::Arc;
 use text_index::{CharacterSet, EscapedWords, ShapeList, ShapeMatcher, ShapeResult};
@@ -511,21 +510,25 @@ impl StoredGroup {
     }
 
     /// The footer of its part in the form of the Parquet library. It is not read again while the result is held.
-    pub(crate) fn metadata(&self) -> Result<Arc<ArrowReaderMetadata>, PartError> {
+    pub(crate) fn metadata(&self) -> Result<Arc<ParquetMetaData>, PartError> {
         self.contents.metadata()
     }
 
     /// The chunks of a column of the file, packed and checked.
     pub(crate) fn chunks(&self, root: usize) -> Result<Vec<PackedChunk>, PartError> {
+        self.with_metadata(root, self.read_chunks(root)?)
+    }
+
+    /// Adds to each chunk of a column what the footer says about it.
+    fn with_metadata(&self, root: usize, chunks: Vec<Chunk>) -> Result<Vec<PackedChunk>, PartError> {
         let footer = self.metadata()?;
-        let mut chunks = Vec::new();
-        for leaf in self.leaves(root)? {
-            let Chunk { start, bytes, .. } = self.read_chunk(leaf)?;
+        let mut packed = Vec::new();
+        for (leaf, Chunk { start, bytes, .. }) in self.leaves(root)?.zip(chunks) {
             let bytes = Ranges { file_bytes: self.contents.file.bytes, ranges: vec![(start, bytes)] };
-            let metadata = footer.metadata().row_group(self.number).column(leaf).clone();
-            chunks.push(PackedChunk { bytes, metadata, records: self.all_records() as u64 });
+            let metadata = footer.row_group(self.number).column(leaf).clone();
+            packed.push(PackedChunk { bytes, metadata, records: self.all_records() as u64 });
         }
-        Ok(chunks)
+        Ok(packed)
     }
 
     /// The pages of its messages; `None` where there are no messages, or when only some records are read.
@@ -560,27 +563,10 @@ impl StoredGroup {
         if !chunks.iter().all(|chunk| has_whole_headers(&chunk.bytes)) {
             return Err(PartError::malformed(&contents.path, "the pages of a column chunk are not contiguous"));
         }
-        let ranges = chunks.into_iter().map(|chunk| (chunk.start, chunk.bytes)).collect();
-        let ranges = Ranges { file_bytes: contents.file.bytes, ranges };
-        let metadata = self.metadata()?;
-        let mask = ProjectionMask::roots(metadata.parquet_schema(), [root]);
-        let reader = ParquetRecordBatchReaderBuilder::new_with_metadata(ranges, ArrowReaderMetadata::clone(&metadata))
-            .with_row_groups(vec![self.number])
-            .with_projection(mask)
-            .with_batch_size(self.records());
-        let reader = match &self.only {
-            None => reader,
-            Some(only) => {
-                let ranges = only.iter().map(|row| *row..row + 1);
-                reader.with_row_selection(RowSelection::from_consecutive_ranges(ranges, self.all_records()))
-            }
-        };
-        let mut reader = PartError::guard_parquet("read", &contents.path, || reader.build())?;
-        let next = || reader.next().transpose().map_err(|error| ParquetError::External(Box::new(error)));
-        match PartError::guard_parquet("unpack", &contents.path, next)? {
-            Some(batch) => Ok(batch.column(0).clone()),
-            None => Err(PartError::malformed(&contents.path, "a row group has no records")),
-        }
+        let leaves = self.with_metadata(root, chunks)?;
+        let data_type = contents.schema.arrow.field(root).data_type();
+        let column = LibraryColumn { data_type, records: self.all_records(), only: self.only.as_deref() };
+        PartError::guard_parquet("unpack", &contents.path, || column.read(leaves))
     }
 }
 

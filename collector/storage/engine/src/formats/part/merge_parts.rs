@@ -37,7 +37,7 @@ use crate::formats::part::write::{
 };
 use crate::limits::{STRIPE_GROUPS_MAX, STRIPE_GROUPS_MIN};
 use basics::{Disk, ErrorClass, error_chain};
-use parquet::arrow::arrow_reader::ArrowReaderMetadata;
+use parquet::file::metadata::ParquetMetaData;
 use std::cmp::Reverse;
 use std::path::Path;
 use std::sync::Arc;
@@ -171,7 +171,7 @@ pub(super) struct InputGroup {
     pub(super) group: StoredGroup,
     pub(super) inventory: Arc<Option<Inventory>>,
     /// Copying a row group needs the footer, which the cache may be too small to keep.
-    _metadata: Arc<ArrowReaderMetadata>,
+    _metadata: Arc<ParquetMetaData>,
 }
 
 impl InputGroup {

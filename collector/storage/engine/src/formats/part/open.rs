@@ -28,8 +28,8 @@ use basics::{Disk, DiskFile, ErrorClass, OpenMode, error_chain};
 use bytes::{Buf, Bytes};
 use model::Stream;
 use parking_lot::Mutex;
-use parquet::arrow::arrow_reader::ArrowReaderMetadata;
 use parquet::errors::ParquetError;
+use parquet::file::metadata::ParquetMetaData;
 use parquet::file::reader::{ChunkReader, Length};
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
@@ -68,7 +68,7 @@ pub(crate) struct Contents {
     cache: Weak<IndexCache>,
     index_damage: Arc<OnceLock<String>>,
     chunk_table: CachedValue<ChunkTable>,
-    metadata: CachedValue<ArrowReaderMetadata>,
+    metadata: CachedValue<ParquetMetaData>,
     shapes: CachedValue<ShapeIndex>,
     shape_list: CachedValue<ShapeList>,
     forms: CachedValue<Option<ShapeForms>>,
@@ -364,12 +364,12 @@ impl Contents {
     }
 
     /// The footer in the form of the Parquet library. A caller that needs it for many row groups holds on to it.
-    pub(crate) fn metadata(&self) -> Result<Arc<ArrowReaderMetadata>, PartError> {
+    pub(crate) fn metadata(&self) -> Result<Arc<ParquetMetaData>, PartError> {
         self.metadata.get_bulky(&self.cache(), || {
             // This proves that the footer has the row groups and columns that callers ask for.
             self.chunk_table()?;
-            let metadata = self.read_footer()?.reader_metadata(&self.schema)?;
-            let bytes = metadata.metadata().memory_size() as u64;
+            let metadata = self.read_footer()?.metadata()?;
+            let bytes = metadata.memory_size() as u64;
             Ok((metadata, bytes))
         })
     }

@@ -3,7 +3,7 @@
 //! The Parquet library packs any column; that generality costs it ten nanoseconds for each value of a constant column,
 //! a hash for each record of a text that all records share, and two zstd contexts for each chunk. So columns of the
 //! types that parts have are packed here, in forms that [`flat_column`] and every Parquet reader can read: pages of
-//! version 1, compressed with zstd. So is the list of rare attributes. Anything else is left to the library.
+//! version 1, compressed with zstd. So is the list of rare attributes.
 //! [`form`] chooses the encoding.
 //!
 //! Source: parquet-format, `parquet.thrift` and Encodings.md.
@@ -73,11 +73,6 @@ pub(crate) fn null_count(physical: Type, nulls: u64) -> Statistics {
         Type::BYTE_ARRAY => Statistics::byte_array(None, None, None, nulls, false),
         Type::FIXED_LEN_BYTE_ARRAY => Statistics::fixed_len_byte_array(None, None, None, nulls, false),
     }
-}
-
-/// True for columns that are packed here.
-pub(crate) fn is_packed_by_hand(data_type: &DataType) -> bool {
-    Values::are_of(data_type) || is_attribute_list(data_type)
 }
 
 /// True for the list of rare attributes, which [`ColumnPacker::pack_list`] packs.

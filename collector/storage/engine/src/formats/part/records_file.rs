@@ -9,19 +9,18 @@
 mod twins;
 
 use crate::formats::part::checksums::ChunkChecksums;
+use crate::formats::part::column_types;
 use crate::formats::part::error::PartError;
 use crate::formats::part::open::Ranges;
 use crate::formats::part::pack::form::Choice;
-use crate::formats::part::pack::{ColumnPacker, is_attribute_list, is_packed_by_hand, null_count};
+use crate::formats::part::pack::{ColumnPacker, is_attribute_list};
 use crate::formats::part::thrift::list_in_struct;
-use crate::formats::shred::spread;
+use crate::formats::select::spread;
 use arrow_array::ArrayRef;
 use arrow_buffer::NullBuffer;
-use arrow_schema::{FieldRef, Schema, SchemaRef};
+use arrow_schema::SchemaRef;
 use basics::{Disk, DiskFile, OpenMode};
 use bytes::Bytes;
-use parquet::arrow::ArrowWriter;
-use parquet::arrow::arrow_writer::{ArrowRowGroupWriterFactory, ArrowWriterOptions, compute_leaves};
 use parquet::column::writer::ColumnCloseResult;
 use parquet::file::metadata::{ColumnChunkMetaData, ParquetMetaDataWriter, RowGroupMetaData};
 use parquet::file::properties::WriterProperties;
@@ -46,7 +45,7 @@ pub struct FileFacts {
 pub(crate) enum Column {
     /// To be packed.
     New(ArrayRef),
-    /// Values of a type that is packed by hand, and the records that have one. Nulls take memory only while it is packed.
+    /// Values, and the records that have one. Nulls take memory only while it is packed.
     Sparse(ArrayRef, NullBuffer),
     /// For each of its leaves the chunk as another file stores it.
     Packed(Vec<PackedChunk>),
@@ -101,8 +100,6 @@ pub(crate) struct RecordsWriter {
     packer: ColumnPacker,
     /// The columns of the file, those within lists among them.
     leaves: Vec<ColumnDescPtr>,
-    /// For columns that are not packed by hand.
-    library: ArrowRowGroupWriterFactory,
     /// For each leaf whose form follows its values, the form that was chosen.
     choices: Vec<Option<Choice>>,
     /// The footer entries of the row groups so far.
@@ -121,14 +118,9 @@ impl RecordsWriter {
         adaptive: Range<usize>,
     ) -> Result<RecordsWriter, PartError> {
         let file = disk.open(path, OpenMode::CreateTelemetry).map_err(PartError::disk("create", path))?;
-        let begin = |schema: SchemaRef| {
-            let options = ArrowWriterOptions::new().with_properties(properties.clone()).with_skip_arrow_metadata(true);
-            let writer = ArrowWriter::try_new_with_options(Vec::new(), schema, options);
-            writer.and_then(ArrowWriter::into_serialized_writer).map_err(PartError::parquet("begin", path))
-        };
-        let others = schema.fields().iter().filter(|field| !is_packed_by_hand(field.data_type())).cloned();
-        let (_, library) = begin(Arc::new(Schema::new(others.collect::<Vec<FieldRef>>())))?;
-        let (writer, _) = begin(schema.clone())?;
+        let root = column_types::to_parquet(&schema).map_err(PartError::parquet("begin", path))?;
+        let writer = SerializedFileWriter::new(Vec::new(), root, Arc::new(properties.clone()));
+        let writer = writer.map_err(PartError::parquet("begin", path))?;
         let leaves = writer.schema_descr().columns().to_vec();
         let roots = (0..leaves.len()).map(|leaf| writer.schema_descr().get_column_root_idx(leaf));
         let choices = roots.map(|root| adaptive.contains(&root).then(Choice::default)).collect();
@@ -139,7 +131,6 @@ impl RecordsWriter {
             writer,
             properties,
             packer: ColumnPacker::default(),
-            library,
             choices,
             groups: Vec::new(),
             checksums: ChunkChecksums::new(leaves.len()),
@@ -174,12 +165,10 @@ impl RecordsWriter {
     }
 
     fn pack_group(&mut self, columns: &[Column]) -> parquet::errors::Result<RowGroupMetaData> {
-        let mut by_library = self.library.create_column_writers(self.groups.len())?.into_iter();
         let mut leaf = 0;
         let mut twins = Twins::default();
         let mut group = self.writer.next_row_group()?;
         for (field, column) in self.schema.fields().iter().zip(columns) {
-            let is_by_hand = is_packed_by_hand(field.data_type());
             if twins.is_one(column, leaf, &self.leaves[leaf], &self.properties) {
                 group.append_column(&Bytes::new(), placeholder(&self.leaves[leaf], column.records())?.closed())?;
                 leaf += 1;
@@ -193,7 +182,7 @@ impl RecordsWriter {
                         leaf += 1;
                     }
                 }
-                Column::New(column) if is_by_hand => {
+                Column::New(column) => {
                     let choice = self.choices[leaf].as_mut();
                     let chunk = self.packer.pack(column, &self.leaves[leaf], &self.properties, choice)?;
                     group.append_column(&chunk.bytes, chunk.closed())?;
@@ -206,24 +195,8 @@ impl RecordsWriter {
                     group.append_column(&chunk.bytes, chunk.closed())?;
                     leaf += 1;
                 }
-                Column::New(column) => {
-                    for values in compute_leaves(field, column)? {
-                        let mut writer = by_library.next().expect("there is a writer for each leaf of these columns");
-                        writer.write(&values)?;
-                        let mut chunk = writer.close()?;
-                        let metadata = chunk.close().metadata.clone();
-                        // Nothing in a list is null, and a record without entries has an empty one.
-                        let nulls = null_count(self.leaves[leaf].physical_type(), 0);
-                        chunk.close_mut().metadata = metadata.into_builder().set_statistics(nulls).build()?;
-                        chunk.append_to_row_group(&mut group)?;
-                        leaf += 1;
-                    }
-                }
                 Column::Packed(chunks) => {
                     for chunk in chunks {
-                        if !is_by_hand {
-                            drop(by_library.next());
-                        }
                         group.append_column(&chunk.bytes, chunk.closed())?;
                         leaf += 1;
                     }

@@ -1,12 +1,10 @@
 use super::*;
 use crate::limits::GROUP_RECORDS_MAX;
-use arrow_array::cast::AsArray;
-use arrow_array::types::{Float64Type, Int64Type, TimestampMillisecondType, UInt8Type, UInt32Type};
-use arrow_array::{Array, RecordBatch};
 use basics::Disk;
 use bytes::Bytes;
 use model::{LabelSet, STALE, Samples, SeriesSelection};
-use parquet::arrow::arrow_reader::ParquetRecordBatchReaderBuilder;
+use parquet::file::reader::{FileReader, SerializedFileReader};
+use parquet::record::{Field, ListAccessor, Row, RowAccessor};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -64,40 +62,35 @@ fn read(disk: &FaultyDisk, dir: &Path, written: &WrittenSeries) -> AllSamples {
 /// All rows as the Parquet library has them.
 fn read_by_library(disk: &FaultyDisk, dir: &Path) -> AllSamples {
     let bytes = Bytes::from(disk.bytes(&dir.join(SERIES_FILE)));
-    let reader = ParquetRecordBatchReaderBuilder::try_new(bytes).unwrap().build().unwrap();
     let mut all = AllSamples::new();
-    for batch in reader {
-        let batch = batch.unwrap();
-        for row in 0..batch.num_rows() {
-            read_row(&batch, row, &mut all);
-        }
+    for row in SerializedFileReader::new(bytes).unwrap().get_row_iter(None).unwrap() {
+        read_row(&row.unwrap(), &mut all);
     }
     all
 }
 
-fn read_row(batch: &RecordBatch, row: usize, all: &mut AllSamples) {
-    let column = |name| batch.column_by_name(name).unwrap();
-    let pairs = column("labels").as_map().value(row);
-    let keys = pairs.column(0).as_string::<i32>();
-    let values = pairs.column(1).as_string::<i32>();
-    let label = |name| (0..pairs.len()).find(|index| keys.value(*index) == name).map(|index| values.value(index));
-    assert_eq!(label("Zone"), Some("a"));
-    let times = column("times").as_list::<i32>().value(row);
-    let times = times.as_primitive::<TimestampMillisecondType>().values().to_vec();
-    let numbers = column("numbers").as_list::<i32>().value(row);
-    let doubles = column("doubles").as_list::<i32>().value(row);
-    let exponent = column("exponent").as_primitive::<UInt8Type>().value(row);
-    let base = column("base").as_primitive::<Int64Type>().value(row);
-    let numbers = numbers.as_primitive::<Int64Type>().values().iter().map(|number| unscaled(base + number, exponent));
-    let values: Vec<f64> = numbers.chain(doubles.as_primitive::<Float64Type>().values().iter().copied()).collect();
-    assert_eq!(
-        (times.len(), times.len()),
-        (values.len(), column("count").as_primitive::<UInt32Type>().value(row) as usize)
-    );
-    assert_eq!(times[0], column("first").as_primitive::<TimestampMillisecondType>().value(row));
-    assert_eq!(times[times.len() - 1], column("last").as_primitive::<TimestampMillisecondType>().value(row));
-    let name = column("name").as_string::<i32>().value(row).to_owned();
-    let series = all.entry((name, label("instance").unwrap_or_default().to_owned())).or_default();
+fn read_row(row: &Row, all: &mut AllSamples) {
+    let column = |name: &str| row.get_column_iter().position(|(column, _)| column == name).unwrap();
+    let pairs = row.get_map(column("labels")).unwrap().entries();
+    let label = |name: &str| match pairs.iter().find(|(key, _)| *key == Field::Str(name.to_owned())) {
+        Some((_, Field::Str(value))) => value.clone(),
+        _ => String::new(),
+    };
+    assert_eq!(label("Zone"), "a");
+    let times = row.get_list(column("times")).unwrap();
+    let times: Vec<i64> = (0..times.len()).map(|index| times.get_timestamp_millis(index).unwrap()).collect();
+    let numbers = row.get_list(column("numbers")).unwrap();
+    let doubles = row.get_list(column("doubles")).unwrap();
+    let exponent = row.get_ubyte(column("exponent")).unwrap();
+    let base = row.get_long(column("base")).unwrap();
+    let numbers = (0..numbers.len()).map(|index| unscaled(base + numbers.get_long(index).unwrap(), exponent));
+    let doubles = (0..doubles.len()).map(|index| doubles.get_double(index).unwrap());
+    let values: Vec<f64> = numbers.chain(doubles).collect();
+    assert_eq!((times.len(), times.len()), (values.len(), row.get_uint(column("count")).unwrap() as usize));
+    assert_eq!(times[0], row.get_timestamp_millis(column("first")).unwrap());
+    assert_eq!(times[times.len() - 1], row.get_timestamp_millis(column("last")).unwrap());
+    let name = row.get_string(column("name")).unwrap().clone();
+    let series = all.entry((name, label("instance"))).or_default();
     series.extend(times.into_iter().zip(values.into_iter().map(f64::to_bits)));
 }
 

@@ -1,7 +1,6 @@
 //! Writes a part from series in their order.
 
 use crate::formats::part::index_file::{IndexWriter, Section};
-use crate::formats::part::pack::is_packed_by_hand;
 use crate::formats::part::records_file::{Column, RecordsWriter};
 use crate::formats::part::{PartError, PartFiles, WrittenPart};
 use crate::formats::series::histograms::put_row;
@@ -11,7 +10,7 @@ use crate::formats::series::lists::{BASIC_LISTS, GroupLists, LISTS, List, RowKin
 use crate::formats::series::pages::{Lists, PageAt, pack_texts};
 use crate::formats::series::schema::{self, LABEL_NAMES, LABEL_VALUES, NAME};
 use crate::formats::series::{EXPONENT_MAX, SERIES_FILE, SERIES_INDEX_FILE, SeriesColumns, scaled};
-use arrow_array::{ArrayRef, Int64Array, TimestampMillisecondArray, UInt8Array, UInt32Array};
+use arrow_array::{Int64Array, TimestampMillisecondArray, UInt8Array, UInt32Array};
 use basics::{Disk, Timestamp};
 use model::limits::EXEMPLAR_LABEL_BYTES_MAX;
 use model::{Exemplar, NAME_LABEL, Samples, TimeRange};
@@ -346,15 +345,15 @@ impl SeriesWriter {
             Column::Packed(vec![names, values]),
             time_column(rows, |row| row.first_ms),
             time_column(rows, |row| row.last_ms),
-            flat_column(Arc::new(UInt32Array::from_iter_values(rows.iter().map(|row| row.count)))),
+            Column::New(Arc::new(UInt32Array::from_iter_values(rows.iter().map(|row| row.count)))),
             self.pack_list(group, &mut pages, List::Times)?,
-            flat_column(Arc::new(UInt8Array::from_iter_values(exponents))),
-            flat_column(Arc::new(Int64Array::from_iter_values(rows.iter().map(|row| row.base)))),
+            Column::New(Arc::new(UInt8Array::from_iter_values(exponents))),
+            Column::New(Arc::new(Int64Array::from_iter_values(rows.iter().map(|row| row.base)))),
             self.pack_list(group, &mut pages, List::Numbers)?,
             self.pack_list(group, &mut pages, List::Doubles)?,
         ];
         if self.columns == SeriesColumns::Extended {
-            columns.push(flat_column(Arc::new(UInt8Array::from_iter_values(rows.iter().map(|row| row.kind as u8)))));
+            columns.push(Column::New(Arc::new(UInt8Array::from_iter_values(rows.iter().map(|row| row.kind as u8)))));
         }
         for (further, _) in &List::ALL[BASIC_LISTS..self.columns.lists()] {
             columns.push(self.pack_list(group, &mut pages, *further)?);
@@ -408,13 +407,7 @@ impl SeriesWriter {
 
 /// Builds a column from one time of each row.
 fn time_column(rows: &[RowFacts], time_ms: fn(&RowFacts) -> i64) -> Column {
-    flat_column(Arc::new(TimestampMillisecondArray::from_iter_values(rows.iter().map(time_ms)).with_timezone("UTC")))
-}
-
-/// Wraps a column that has one value for each row.
-fn flat_column(array: ArrayRef) -> Column {
-    debug_assert!(is_packed_by_hand(array.data_type()));
-    Column::New(array)
+    Column::New(Arc::new(TimestampMillisecondArray::from_iter_values(rows.iter().map(time_ms)).with_timezone("UTC")))
 }
 
 /// Most samples of a row, and of a page: readers allocate no more, whatever a file says. Twelve a second for a day.

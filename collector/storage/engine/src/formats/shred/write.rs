@@ -8,10 +8,11 @@ use super::key::{BodyKey, BodyKind, KINDS, Spelling};
 use super::leaves::{Leaf, LinePaths, find_leaves, has_unlisted_fields, write_outline};
 use super::references::ReferencedColumns;
 use super::skeleton::{Placeholder, Skeleton};
+use crate::formats::attributes::entry_index;
 use crate::formats::name_set::NameSet;
 use crate::limits::{HEAD_OUTLINE_BYTES_MAX, LISTED_NAMES_MAX, OUTLINE_BYTES_MAX, SKELETON_DICTIONARY_BYTES_MAX};
 use arrow_array::builder::{ArrayBuilder, BooleanBuilder, Float64Builder, Int32Builder, Int64Builder, StringBuilder};
-use arrow_array::{Array, ArrayRef, DictionaryArray, StringArray, UInt32Array, new_null_array};
+use arrow_array::{Array, ArrayRef, DictionaryArray, Int32Array, StringArray};
 use arrow_buffer::bit_util::set_bit;
 use arrow_buffer::{BooleanBuffer, MutableBuffer, NullBuffer};
 use basics::TextHash;
@@ -135,7 +136,7 @@ fn shred_lines(
     let skeletons = if formats.value_data().len() <= SKELETON_DICTIONARY_BYTES_MAX {
         Arc::new(DictionaryArray::new(codes, Arc::new(formats)))
     } else {
-        arrow_select::take::take(&formats, &codes, None).expect("each code has a format")
+        plain_skeletons(&formats, &codes)
     };
     let (values, spellings): (Vec<_>, _) = builders.into_iter().map(Builder::finish).unzip();
     let present = present.into_iter().map(|bits| NullBuffer::new(BooleanBuffer::new(bits.into(), 0, records)));
@@ -360,21 +361,13 @@ impl Outlines {
     }
 }
 
-/// The column that has these values, and nulls between them.
-pub(crate) fn spread(values: &ArrayRef, present: &NullBuffer) -> ArrayRef {
-    assert_eq!(values.len() + present.null_count(), present.len(), "a record has one value at most");
-    if values.is_empty() {
-        return new_null_array(values.data_type(), present.len());
-    }
-    if present.null_count() == 0 {
-        return values.clone();
-    }
-    let mut indexes = vec![0; present.len()];
-    for (row, index) in present.valid_indices().zip(0..) {
-        indexes[row] = index;
-    }
-    let indexes = UInt32Array::new(indexes.into(), Some(present.clone()));
-    arrow_select::take::take(values, &indexes, None).expect("each index has a value")
+/// Returns the format of each record, or a null where it has no code.
+fn plain_skeletons(formats: &StringArray, codes: &Int32Array) -> ArrayRef {
+    let skeletons = codes.iter().map(|code| code.map(|code| formats.value(entry_index(code))));
+    let bytes: usize = skeletons.clone().flatten().map(str::len).sum();
+    let mut column = StringBuilder::with_capacity(codes.len(), bytes);
+    column.extend(skeletons);
+    Arc::new(column.finish())
 }
 
 /// Collects the values of one key.

@@ -3,10 +3,9 @@
 use crate::formats::attributes::AttributeEntries;
 use crate::formats::batch::{Batch, NewBatch, RecordAttributes};
 use crate::formats::layout::Layout;
+use crate::formats::select::{Position, interleave};
 use crate::limits::{BATCH_RECORDS_FULL, BATCH_RECORDS_MAX, BATCH_TEXT_BYTES_MAX};
-use arrow_array::{Array, ArrayRef};
-use arrow_select::concat::concat;
-use arrow_select::interleave::interleave;
+use arrow_array::Array;
 use model::Stream;
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -48,14 +47,14 @@ pub(crate) fn merge(layout: &Layout, batches: &[&Batch]) -> Batch {
     let common: Vec<_> =
         batches.iter().map(|batch| (batch.times(), batch.sequences(), batch.stream_indexes())).collect();
     let position = |source: &SourceRow| (common[source.batch].0[source.row], common[source.batch].1[source.row]);
-    let is_concatenation = sources.is_sorted_by_key(position);
-    if !is_concatenation {
+    if !sources.is_sorted_by_key(position) {
         sources.sort_by_key(position);
     }
+    let positions: Vec<Position> = sources.iter().map(|source| (source.batch, source.row)).collect();
     let (streams, stream_maps) = join_streams(batches);
     let own_columns = (0..layout.own_columns()).map(|column| {
         let columns: Vec<&dyn Array> = batches.iter().map(|batch| batch.own_column(column)).collect();
-        gather(&columns, &sources, is_concatenation)
+        interleave(&columns, &positions)
     });
     let new = NewBatch {
         time: sources.iter().map(|source| position(source).0).collect(),
@@ -70,16 +69,6 @@ pub(crate) fn merge(layout: &Layout, batches: &[&Batch]) -> Batch {
         attributes: join_attributes(batches, &sources),
     };
     Batch::build(layout, new)
-}
-
-fn gather(columns: &[&dyn Array], sources: &[SourceRow], is_concatenation: bool) -> ArrayRef {
-    let gathered = if is_concatenation {
-        concat(columns)
-    } else {
-        let indexes: Vec<(usize, usize)> = sources.iter().map(|source| (source.batch, source.row)).collect();
-        interleave(columns, &indexes)
-    };
-    gathered.expect("columns of one layout have one type, and a batch's text stays far below what offsets can count")
 }
 
 /// The distinct streams of all batches, and for each batch the new indexes of its streams.

@@ -1,7 +1,7 @@
 use super::*;
 use crate::formats::attributes::TypedKey;
 use crate::formats::part::column_values::plain_texts;
-use crate::formats::part::footer::leaves;
+use crate::formats::part::library_column::tests::LibraryFile;
 use crate::formats::part::list_column::ListColumn;
 use crate::formats::part::records_file::RecordsWriter;
 use crate::formats::part::schema::{ColumnKeys, FileLayout, arrow_schema, properties, reading_schema};
@@ -14,15 +14,10 @@ use arrow_array::{
 };
 use arrow_buffer::{Buffer, OffsetBuffer};
 use arrow_schema::Field;
-use arrow_select::take::take;
 use basics::{Disk, OpenMode};
-use bytes::Bytes;
 use model::ValueKind;
-use parquet::arrow::ArrowWriter;
-use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions, ParquetRecordBatchReaderBuilder};
 use parquet::basic::Compression;
 use parquet::basic::Encoding;
-use parquet::file::metadata::ColumnChunkMetaData;
 use parquet::file::properties::WriterProperties;
 use parquet::file::statistics::Statistics;
 use parquet::schema::types::ColumnPath;
@@ -121,18 +116,10 @@ fn lists(schema: &arrow_schema::Schema, records: &[Record]) -> ArrayRef {
 }
 
 /// A column of a file by hand.
-fn read(
-    bytes: &Bytes,
-    metadata: &ArrowReaderMetadata,
-    root: usize,
-    records: usize,
-    only: Option<&[usize]>,
-) -> Result<ArrayRef, Unfamiliar> {
-    let data_type = metadata.schema().field(root).data_type();
-    let columns =
-        leaves(metadata.parquet_schema())[root].clone().map(|leaf| metadata.metadata().row_group(0).column(leaf));
+fn read(file: &LibraryFile, root: usize, records: usize, only: Option<&[usize]>) -> Result<ArrayRef, Unfamiliar> {
+    let data_type = file.schema.field(root).data_type();
     let leaves: Vec<(&[u8], ChunkFormat)> =
-        columns.map(|column| (chunk(bytes, column), chunk_format(column))).collect();
+        file.leaves(0, root).iter().map(|leaf| (file.chunk(leaf), chunk_format(leaf))).collect();
     match leaves.as_slice() {
         &[(chunk, format)] => FlatColumn { chunk, format, data_type, records, only }.read(None),
         leaves => ListColumn { leaves, data_type, records, only }.read(),
@@ -146,13 +133,13 @@ enum Writer {
     ByHand,
 }
 
-/// A file with these records, and how it is read.
-fn file(batch: &RecordBatch) -> (Bytes, ArrowReaderMetadata) {
+/// A file with these records.
+fn write(batch: &RecordBatch) -> LibraryFile {
     file_with(batch, properties(&columns(), &typed(), 3), Writer::ByHand)
 }
 
 /// Writes a file with `page_records` records per page, except for lists.
-fn write_in_pages(batch: &RecordBatch, page_records: usize, writer: Writer) -> (Bytes, ArrowReaderMetadata) {
+fn write_in_pages(batch: &RecordBatch, page_records: usize, writer: Writer) -> LibraryFile {
     let builder = properties(&columns(), &typed(), 3).into_builder().set_write_batch_size(page_records);
     let schema = batch.schema();
     let flat = schema.fields().iter().filter(|field| field.name() != "rest");
@@ -162,14 +149,10 @@ fn write_in_pages(batch: &RecordBatch, page_records: usize, writer: Writer) -> (
     file_with(batch, properties.build(), writer)
 }
 
-fn file_with(batch: &RecordBatch, properties: WriterProperties, writer: Writer) -> (Bytes, ArrowReaderMetadata) {
+fn file_with(batch: &RecordBatch, properties: WriterProperties, writer: Writer) -> LibraryFile {
     let first_typed = FileLayout::new(&columns()).first_typed();
-    let bytes = match writer {
-        Writer::Library => {
-            let mut writer = ArrowWriter::try_new(Vec::new(), batch.schema(), Some(properties)).unwrap();
-            writer.write(batch).unwrap();
-            writer.into_inner().unwrap()
-        }
+    let file = match writer {
+        Writer::Library => LibraryFile::write(batch, properties),
         Writer::ByHand => {
             let disk = Arc::new(FaultyDisk::new(1));
             let path = Path::new("/records.parquet");
@@ -180,16 +163,10 @@ fn file_with(batch: &RecordBatch, properties: WriterProperties, writer: Writer) 
             let file = disk.open(path, OpenMode::Read).unwrap();
             let mut bytes = vec![0; usize::try_from(file.len().unwrap()).unwrap()];
             file.read_exact_at(&mut bytes, 0).unwrap();
-            bytes
+            LibraryFile::new(bytes)
         }
     };
-    let bytes = Bytes::from(bytes);
-    let options = ArrowReaderOptions::new().with_skip_arrow_metadata(true);
-    let metadata = ArrowReaderMetadata::load(&bytes, options).unwrap();
-    let schema = reading_schema(metadata.schema(), first_typed);
-    let options = ArrowReaderOptions::new().with_schema(Arc::new(schema));
-    let metadata = ArrowReaderMetadata::try_new(metadata.metadata().clone(), options).unwrap();
-    (bytes, metadata)
+    LibraryFile { schema: reading_schema(&file.schema, first_typed), ..file }
 }
 
 /// What was written, where it is read as another type: distinct texts and plain ones.
@@ -198,9 +175,13 @@ fn column_texts(column: &ArrayRef) -> Vec<Option<String>> {
     (0..column.len()).map(|row| strings.is_valid(row).then(|| strings.value(row).to_owned())).collect()
 }
 
-fn chunk<'a>(bytes: &'a Bytes, column: &ColumnChunkMetaData) -> &'a [u8] {
-    let (start, length) = column.byte_range();
-    &bytes[usize::try_from(start).unwrap()..][..usize::try_from(length).unwrap()]
+/// Strings count as the same with and without a dictionary.
+#[track_caller]
+fn assert_same(found: &ArrayRef, expected: &ArrayRef, name: &str) {
+    match expected.data_type() {
+        DataType::Utf8 | DataType::Dictionary(..) => assert_eq!(column_texts(found), column_texts(expected), "{name}"),
+        _ => assert_eq!(found, expected, "{name}"),
+    }
 }
 
 proptest! {
@@ -213,38 +194,33 @@ proptest! {
     ) {
         let batch = batch(&records);
         let writer = if by_hand { Writer::ByHand } else { Writer::Library };
-        let (bytes, metadata) = write_in_pages(&batch, page_records, writer);
+        let file = write_in_pages(&batch, page_records, writer);
         let mut only: Vec<usize> = picks.iter().map(|pick| pick.index(records.len())).collect();
         only.sort_unstable();
         only.dedup();
-        let expected = ParquetRecordBatchReaderBuilder::new_with_metadata(bytes.clone(), metadata.clone())
-            .with_batch_size(records.len()).build().unwrap().next().unwrap().unwrap();
-        for (root, field) in metadata.schema().fields().iter().enumerate() {
-            let written = batch.column(root);
-            let expected_column = expected.column(root);
-            match written.data_type() {
-                DataType::Utf8 | DataType::Dictionary(..) => {
-                    prop_assert_eq!(column_texts(written), column_texts(expected_column), "{}", field.name());
-                }
-                _ => prop_assert_eq!(written.to_data(), expected_column.to_data(), "{}", field.name()),
-            }
-            let found = read(&bytes, &metadata, root, records.len(), None);
-            prop_assert!(found.is_ok(), "{} is of a form that is written here", field.name());
-            prop_assert_eq!(&found.unwrap(), expected.column(root), "{}", field.name());
+        for (root, field) in file.schema.fields().iter().enumerate() {
+            let name = field.name();
+            assert_same(&file.read(0, root, None), batch.column(root), name);
+            let found = read(&file, root, records.len(), None);
+            prop_assert!(found.is_ok(), "{} is of a form that is written here", name);
+            assert_same(&found.unwrap(), batch.column(root), name);
             if only.is_empty() {
                 continue;
             }
-            let found = read(&bytes, &metadata, root, records.len(), Some(&only)).unwrap();
-            let positions = UInt64Array::from_iter_values(only.iter().map(|row| *row as u64));
-            prop_assert_eq!(&found, &take(expected.column(root), &positions, None).unwrap(), "{}", field.name());
+            let found = read(&file, root, records.len(), Some(&only)).unwrap();
+            assert_same(&found, &file.read(0, root, Some(&only)), name);
+            assert_eq!(found.len(), only.len());
+            for (index, row) in only.iter().enumerate() {
+                assert_same(&found.slice(index, 1), &batch.column(root).slice(*row, 1), name);
+            }
         }
-        let root = metadata.schema().index_of("str:k").unwrap();
-        let column = metadata.metadata().row_group(0).column(leaves(metadata.parquet_schema())[root].start);
-        let data_type = metadata.schema().field(root).data_type();
-        let flat = FlatColumn { chunk: chunk(&bytes, column), format: chunk_format(column), data_type, records: records.len(), only: None };
+        let root = file.schema.index_of("str:k").unwrap();
+        let column = &file.leaves(0, root)[0];
+        let data_type = file.schema.field(root).data_type();
+        let flat = FlatColumn { chunk: file.chunk(column), format: chunk_format(column), data_type, records: records.len(), only: None };
         let distinct = flat.distinct().unwrap();
         let found = flat.read(distinct.as_ref()).unwrap();
-        prop_assert_eq!(&found, expected.column(root));
+        assert_same(&found, batch.column(root), "str:k");
         if let Some(distinct) = distinct {
             let all: HashSet<&str> = distinct.iter().flatten().collect();
             let strings = crate::Strings::from_column(&*found);
@@ -258,23 +234,22 @@ proptest! {
         records in records(), root in 0..18usize, page_records in 1..40usize, flips in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 1..6),
     ) {
         let batch = batch(&records[..records.len().min(40)]);
-        let (bytes, metadata) = write_in_pages(&batch, page_records, Writer::ByHand);
-        let mut bytes = bytes.to_vec();
-        let groups = metadata.metadata().row_group(0);
-        for leaf in leaves(metadata.parquet_schema())[root].clone() {
-            let (start, length) = groups.column(leaf).byte_range();
+        let file = write_in_pages(&batch, page_records, Writer::ByHand);
+        let mut bytes = file.bytes.to_vec();
+        for leaf in file.leaves(0, root) {
+            let (start, length) = leaf.byte_range();
             let start = usize::try_from(start).unwrap();
             let length = usize::try_from(length).unwrap();
             for (index, byte) in &flips {
                 bytes[start + index.index(length)] ^= byte;
             }
         }
-        let bytes = Bytes::from(bytes);
+        let file = LibraryFile { bytes: bytes.into(), ..file };
         let last = batch.num_rows() - 1;
-        if let Ok(found) = read(&bytes, &metadata, root, batch.num_rows(), None) {
+        if let Ok(found) = read(&file, root, batch.num_rows(), None) {
             prop_assert_eq!(found.len(), batch.num_rows());
         }
-        if let Ok(found) = read(&bytes, &metadata, root, batch.num_rows(), Some(&[last])) {
+        if let Ok(found) = read(&file, root, batch.num_rows(), Some(&[last])) {
             prop_assert_eq!(found.len(), 1);
         }
     }
@@ -293,10 +268,10 @@ fn only_pages_with_wanted_records_are_unpacked() {
     let records: Vec<Record> =
         (0..5_000).map(|number| Record { number, text: format!("text {number}"), optional: None }).collect();
     let batch = batch(&records);
-    let (bytes, metadata) = file(&batch);
-    let root = metadata.schema().index_of("text").unwrap();
-    let column = metadata.metadata().row_group(0).column(leaves(metadata.parquet_schema())[root].start);
-    let mut chunk = chunk(&bytes, column).to_vec();
+    let file = write(&batch);
+    let root = file.schema.index_of("text").unwrap();
+    let column = &file.leaves(0, root)[0];
+    let mut chunk = file.chunk(column).to_vec();
     // The last page is damaged, but is not requested.
     let end = chunk.len() - 8;
     chunk[end..].fill(0xff);
@@ -330,10 +305,10 @@ fn a_plain_page_that_is_cut_off_or_no_text_is_unfamiliar() {
 #[test]
 fn what_is_not_written_here_is_unfamiliar() {
     let batch = batch(&[Record { number: 1, text: "one".to_owned(), optional: None }]);
-    let (bytes, metadata) = file(&batch);
-    let column = metadata.metadata().row_group(0).column(0);
+    let file = write(&batch);
+    let column = file.footer.row_group(0).column(0);
     let flat = FlatColumn {
-        chunk: chunk(&bytes, column),
+        chunk: file.chunk(column),
         format: chunk_format(column),
         data_type: &DataType::Utf8,
         records: 1,
@@ -352,11 +327,11 @@ fn distinct_strings_are_those_of_columns_of_strings_alone() {
         .map(|number| Record { number: number % 3, text: "x".to_owned(), optional: Some(number % 3) })
         .collect();
     let batch = batch(&records);
-    let (bytes, metadata) = file(&batch);
+    let file = write(&batch);
     let distinct = |name: &str| {
-        let root = metadata.schema().index_of(name).unwrap();
-        let column = metadata.metadata().row_group(0).column(leaves(metadata.parquet_schema())[root].start);
-        let chunk = chunk(&bytes, column);
+        let root = file.schema.index_of(name).unwrap();
+        let column = &file.leaves(0, root)[0];
+        let chunk = file.chunk(column);
         let records = records.len();
         FlatColumn { chunk, format: chunk_format(column), data_type: &DataType::Utf8, records, only: None }.distinct()
     };
@@ -374,18 +349,13 @@ fn what_outgrows_a_dictionary_is_packed_by_hand_without_one() {
         (0..200).map(|number| Record { number, text: format!("text {number}"), optional: Some(number) }).collect();
     let batch = batch(&records);
     let properties = properties(&columns(), &typed(), 3).into_builder().set_dictionary_page_size_limit(8).build();
-    let (bytes, metadata) = file_with(&batch, properties, Writer::ByHand);
-    for (root, field) in metadata.schema().fields().iter().enumerate().filter(|(_, field)| field.name() != "rest") {
-        let column = metadata.metadata().row_group(0).column(leaves(metadata.parquet_schema())[root].start);
+    let file = file_with(&batch, properties, Writer::ByHand);
+    for (root, field) in file.schema.fields().iter().enumerate().filter(|(_, field)| field.name() != "rest") {
+        let column = &file.leaves(0, root)[0];
         let is_distinct = matches!(batch.column(root).data_type(), DataType::Dictionary(..));
         assert_eq!(column.dictionary_page_offset().is_some(), is_distinct, "{}", field.name());
-        let found = read(&bytes, &metadata, root, records.len(), None).unwrap();
-        match batch.column(root).data_type() {
-            DataType::Utf8 | DataType::Dictionary(..) => {
-                assert_eq!(column_texts(&found), column_texts(batch.column(root)))
-            }
-            _ => assert_eq!(&found, batch.column(root), "{}", field.name()),
-        }
+        let found = read(&file, root, records.len(), None).unwrap();
+        assert_same(&found, batch.column(root), field.name());
     }
 }
 
@@ -401,15 +371,10 @@ fn pieces_of_columns_are_packed_as_they_are() {
         .collect();
     let piece = batch(&records).slice(13, 200);
     for page_records in [usize::MAX, 64, 1] {
-        let (bytes, metadata) = write_in_pages(&piece, page_records, Writer::ByHand);
+        let file = write_in_pages(&piece, page_records, Writer::ByHand);
         for root in 0..piece.num_columns() {
-            let found = read(&bytes, &metadata, root, 200, None).unwrap();
-            match piece.column(root).data_type() {
-                DataType::Utf8 | DataType::Dictionary(..) => {
-                    assert_eq!(column_texts(&found), column_texts(piece.column(root)))
-                }
-                _ => assert_eq!(&found, piece.column(root), "column {root}"),
-            }
+            let found = read(&file, root, 200, None).unwrap();
+            assert_same(&found, piece.column(root), file.schema.field(root).name());
         }
     }
 }
@@ -447,9 +412,9 @@ fn columns_that_are_not_what_their_fields_say_are_refused() {
 fn times_and_sequences_have_their_bounds_in_the_footer() {
     let records: Vec<Record> =
         [5, 3, u64::MAX, 4].map(|number| Record { number, text: String::new(), optional: None }).to_vec();
-    let (_, metadata) = file(&batch(&records));
+    let file = write(&batch(&records));
     let bounds = |leaf: usize| {
-        let statistics = metadata.metadata().row_group(0).column(leaf).statistics()?;
+        let statistics = file.footer.row_group(0).column(leaf).statistics()?;
         assert_eq!(statistics.null_count_opt(), Some(0), "of every column it is told how many values are missing");
         let Statistics::Int64(bounds) = statistics else { return None };
         Some((*bounds.min_opt()?, *bounds.max_opt()?, bounds.null_count_opt()?))
@@ -466,12 +431,12 @@ fn a_dictionary_that_was_given_up_is_left_to_the_library() {
         (0..4_000).map(|number| Record { number, text: String::new(), optional: Some(number) }).collect();
     let batch = batch(&records);
     let properties = properties(&columns(), &typed(), 3).into_builder().set_dictionary_page_size_limit(512);
-    let (bytes, metadata) = file_with(&batch, properties.set_write_batch_size(64).build(), Writer::Library);
-    let root = metadata.schema().index_of("str:k").unwrap();
-    let column = metadata.metadata().row_group(0).column(leaves(metadata.parquet_schema())[root].start);
-    let data_type = metadata.schema().field(root).data_type();
+    let file = file_with(&batch, properties.set_write_batch_size(64).build(), Writer::Library);
+    let root = file.schema.index_of("str:k").unwrap();
+    let column = &file.leaves(0, root)[0];
+    let data_type = file.schema.field(root).data_type();
     let flat = FlatColumn {
-        chunk: chunk(&bytes, column),
+        chunk: file.chunk(column),
         format: chunk_format(column),
         data_type,
         records: records.len(),
@@ -479,4 +444,5 @@ fn a_dictionary_that_was_given_up_is_left_to_the_library() {
     };
     assert_eq!(flat.distinct().unwrap(), None);
     assert_eq!(flat.read(None).unwrap_err(), Unfamiliar);
+    assert_eq!(&file.read(0, root, None), batch.column(root));
 }

@@ -2,14 +2,13 @@ use super::*;
 use crate::formats::attributes::encode::{RestBuilder, RestSize};
 use crate::formats::attributes::{AttributeEntry, rest_entry};
 use crate::formats::layout::Layout;
+use crate::formats::part::library_column::tests::LibraryFile;
 use crate::formats::part::records_file::RecordsWriter;
 use crate::formats::part::schema::{ColumnKeys, properties};
 use crate::formats::part::tests::chunk_format;
 use arrow_array::RecordBatch;
 use arrow_schema::{Field, Schema, SchemaRef};
 use basics::{Disk, OpenMode};
-use parquet::arrow::ArrowWriter;
-use parquet::arrow::arrow_reader::ParquetRecordBatchReaderBuilder;
 use parquet::file::properties::WriterProperties;
 use proptest::prelude::*;
 use std::path::Path;
@@ -77,7 +76,7 @@ fn part_properties() -> WriterProperties {
     properties(&Layout::new(Vec::new(), None), &ColumnKeys::default(), 1)
 }
 
-fn write_by_hand(column: &ArrayRef) -> Bytes {
+fn write_by_hand(column: &ArrayRef) -> LibraryFile {
     let disk = FaultyDisk::new(1);
     let path = Path::new("/records.parquet");
     let mut writer = RecordsWriter::create(&disk, path, schema(), part_properties(), 0..1).unwrap();
@@ -86,29 +85,15 @@ fn write_by_hand(column: &ArrayRef) -> Bytes {
     let file = disk.open(path, OpenMode::Read).unwrap();
     let mut bytes = vec![0; usize::try_from(file.len().unwrap()).unwrap()];
     file.read_exact_at(&mut bytes, 0).unwrap();
-    bytes.into()
+    LibraryFile::new(bytes)
 }
 
-fn write_with_library(column: &ArrayRef, properties: WriterProperties) -> Bytes {
-    let mut writer = ArrowWriter::try_new(Vec::new(), schema(), Some(properties)).unwrap();
-    writer.write(&RecordBatch::try_new(schema(), vec![column.clone()]).unwrap()).unwrap();
-    writer.into_inner().unwrap().into()
+fn write_with_library(column: &ArrayRef, properties: WriterProperties) -> LibraryFile {
+    LibraryFile::write(&RecordBatch::try_new(schema(), vec![column.clone()]).unwrap(), properties)
 }
 
-fn read_with_library(file: &Bytes, records: usize) -> ArrayRef {
-    let builder = ParquetRecordBatchReaderBuilder::try_new(file.clone()).unwrap();
-    builder.with_batch_size(records).build().unwrap().next().unwrap().unwrap().column(0).clone()
-}
-
-fn leaves(file: &Bytes) -> Vec<(&[u8], ChunkFormat)> {
-    let builder = ParquetRecordBatchReaderBuilder::try_new(file.clone()).unwrap();
-    let mut leaves = Vec::new();
-    for column in builder.metadata().row_group(0).columns() {
-        let (start, length) = column.byte_range();
-        let chunk = &file[usize::try_from(start).unwrap()..][..usize::try_from(length).unwrap()];
-        leaves.push((chunk, chunk_format(column)));
-    }
-    leaves
+fn leaves(file: &LibraryFile) -> Vec<(&[u8], ChunkFormat)> {
+    file.leaves(0, 0).iter().map(|leaf| (file.chunk(leaf), chunk_format(leaf))).collect()
 }
 
 proptest! {
@@ -125,7 +110,6 @@ proptest! {
         let all: Vec<usize> = (0..records).collect();
         let written = build_column(&lists, &all, None);
         let file = if by_hand { write_by_hand(&written) } else { write_with_library(&written, part_properties()) };
-        prop_assert_eq!(&read_with_library(&file, records), &written);
         let mut picked: Vec<usize> = picks.iter().map(|pick| pick.index(records)).collect();
         picked.sort_unstable();
         picked.dedup();
@@ -134,6 +118,7 @@ proptest! {
             let column = ListColumn { leaves, data_type: written.data_type(), records, only };
             let rows = only.unwrap_or(&all);
             prop_assert_eq!(&column.read().unwrap(), &build_column(&lists, rows, None));
+            prop_assert_eq!(&file.read(0, 0, only), &build_column(&lists, rows, None));
             for key in ["key0", "key1", "key2", "key4", "absent"] {
                 prop_assert_eq!(&column.read_key(key).unwrap(), &build_column(&lists, rows, Some(key)), "{}", key);
             }
@@ -179,4 +164,6 @@ fn leaves_that_the_library_has_cut_by_their_bytes_are_left_to_it() {
     let column =
         ListColumn { leaves: &leaves(&file), data_type: written.data_type(), records: 3_000, only: Some(&[2_999]) };
     assert_eq!(column.read().unwrap_err(), Unfamiliar);
+    assert_eq!(&file.read(0, 0, None), &written);
+    assert_eq!(&file.read(0, 0, column.only), &build_column(&lists, &[2_999], None));
 }

@@ -43,24 +43,6 @@ pub(super) enum Numbers<'a> {
 }
 
 impl<'a> Values<'a> {
-    /// True for the types that are known here.
-    pub(super) fn are_of(data_type: &DataType) -> bool {
-        match data_type {
-            DataType::Int64
-            | DataType::Timestamp(TimeUnit::Nanosecond | TimeUnit::Millisecond, _)
-            | DataType::UInt64
-            | DataType::UInt32
-            | DataType::UInt8
-            | DataType::Float64
-            | DataType::Boolean
-            | DataType::Utf8
-            | DataType::Binary
-            | DataType::FixedSizeBinary(_) => true,
-            DataType::Dictionary(number, text) => **number == DataType::Int32 && **text == DataType::Utf8,
-            _ => false,
-        }
-    }
-
     /// The values of a column; `None` for types that are not known here.
     pub(super) fn from_column(column: &'a dyn Array) -> Option<Values<'a>> {
         let any = column.as_any();

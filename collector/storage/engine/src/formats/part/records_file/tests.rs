@@ -1,6 +1,7 @@
 use crate::formats::attributes::TypedKey;
 use crate::formats::batch::typed_field;
 use crate::formats::part::flat_column::FlatColumn;
+use crate::formats::part::library_column::tests::LibraryFile;
 use crate::formats::part::records_file::RecordsWriter;
 use crate::formats::part::schema::properties;
 use crate::formats::part::tests::chunk_format;
@@ -9,7 +10,6 @@ use arrow_array::{Array, ArrayRef, StringArray};
 use arrow_schema::{DataType, Field, Schema};
 use basics::{Disk, OpenMode};
 use model::ValueKind;
-use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions, ParquetRecordBatchReaderBuilder};
 use std::collections::HashSet;
 use std::path::Path;
 use std::sync::Arc;
@@ -38,17 +38,12 @@ fn varied_strings_are_written_one_by_one_and_others_as_distinct_ones() {
     let file = disk.open(path, OpenMode::Read).unwrap();
     let mut bytes = vec![0; usize::try_from(file.len().unwrap()).unwrap()];
     file.read_exact_at(&mut bytes, 0).unwrap();
-    let bytes = bytes::Bytes::from(bytes);
-    let metadata = ArrowReaderMetadata::load(&bytes, ArrowReaderOptions::new().with_skip_arrow_metadata(true)).unwrap();
-    let read = ParquetRecordBatchReaderBuilder::new_with_metadata(bytes.clone(), metadata.clone());
-    let read = read.with_batch_size(records).build().unwrap().next().unwrap().unwrap();
-    let leaves = crate::formats::part::footer::leaves(metadata.parquet_schema());
+    let file = LibraryFile::new(bytes);
     for (root, has_dictionary) in [(0, true), (1, false)] {
-        let column = metadata.metadata().row_group(0).column(leaves[root].start);
+        let column = &file.leaves(0, root)[0];
         assert_eq!(column.dictionary_page_offset().is_some(), has_dictionary);
-        assert_eq!(read.column(root), &columns[root], "by the library");
-        let (start, length) = column.byte_range();
-        let chunk = &bytes[usize::try_from(start).unwrap()..][..usize::try_from(length).unwrap()];
+        assert_eq!(&file.read(0, root, None), &columns[root], "by the library");
+        let chunk = file.chunk(column);
         let distinct = DataType::Dictionary(Box::new(DataType::Int32), Box::new(DataType::Utf8));
         let flat = FlatColumn { chunk, format: chunk_format(column), data_type: &distinct, records, only: None };
         let found = flat.read(None).unwrap();

@@ -1,14 +1,13 @@
 use super::*;
+use crate::formats::part::column_types::to_parquet;
 use crate::formats::part::flat_column::FlatColumn;
+use crate::formats::part::library_column::tests::LibraryFile;
 use crate::formats::part::pack::ColumnPacker;
 use crate::formats::part::records_file::PackedChunk;
 use crate::formats::part::tests::chunk_format;
 use arrow_array::cast::AsArray;
-use arrow_array::{Array, ArrayRef, FixedSizeBinaryArray, Float64Array, Int64Array, StringArray, UInt64Array};
+use arrow_array::{Array, ArrayRef, FixedSizeBinaryArray, Float64Array, Int64Array, StringArray};
 use arrow_schema::{Field, Schema};
-use bytes::Bytes;
-use parquet::arrow::ArrowSchemaConverter;
-use parquet::arrow::arrow_reader::ParquetRecordBatchReaderBuilder;
 use parquet::basic::{Compression, ZstdLevel};
 use parquet::column::writer::ColumnCloseResult;
 use parquet::file::properties::WriterProperties;
@@ -27,7 +26,7 @@ fn random() -> impl Iterator<Item = u64> {
 fn described(column: &ArrayRef) -> SchemaDescriptor {
     let is_nullable = column.as_fixed_size_binary_opt().is_none();
     let field = Field::new("column", column.data_type().clone(), is_nullable);
-    ArrowSchemaConverter::new().convert(&Schema::new(vec![field])).unwrap()
+    SchemaDescriptor::new(to_parquet(&Schema::new(vec![field])).unwrap())
 }
 
 fn pack(column: &ArrayRef, page_records: usize, choice: &mut Choice) -> PackedChunk {
@@ -37,7 +36,7 @@ fn pack(column: &ArrayRef, page_records: usize, choice: &mut Choice) -> PackedCh
     ColumnPacker::default().pack(column, &described(column).column(0), &properties.build(), Some(choice)).unwrap()
 }
 
-fn by_library(chunk: &PackedChunk, column: &ArrayRef) -> ArrayRef {
+fn as_file(chunk: &PackedChunk, column: &ArrayRef) -> LibraryFile {
     let mut writer =
         SerializedFileWriter::new(Vec::new(), described(column).root_schema_ptr(), Arc::default()).unwrap();
     let mut group = writer.next_row_group().unwrap();
@@ -51,8 +50,7 @@ fn by_library(chunk: &PackedChunk, column: &ArrayRef) -> ArrayRef {
     };
     group.append_column(&chunk.bytes, closed).unwrap();
     group.close().unwrap();
-    let reader = ParquetRecordBatchReaderBuilder::try_new(Bytes::from(writer.into_inner().unwrap())).unwrap();
-    reader.with_batch_size(column.len()).build().unwrap().next().unwrap().unwrap().column(0).clone()
+    LibraryFile::new(writer.into_inner().unwrap())
 }
 
 fn flat<'a>(chunk: &'a PackedChunk, column: &'a ArrayRef) -> FlatColumn<'a> {
@@ -67,15 +65,15 @@ fn flat<'a>(chunk: &'a PackedChunk, column: &'a ArrayRef) -> FlatColumn<'a> {
     }
 }
 
-/// Both readers return every bit of the column, and ours also some of its records.
+/// Both readers return every bit of the column, and the same values for some of its records.
 #[track_caller]
 fn assert_read_back(chunk: &PackedChunk, column: &ArrayRef) {
-    assert_eq!(&by_library(chunk, column), column);
+    let file = as_file(chunk, column);
+    assert_eq!(&file.read(0, 0, None), column);
     assert_eq!(&flat(chunk, column).read(None).unwrap(), column);
     let only: Vec<usize> = (0..column.len()).filter(|row| row % 97 < 3).collect();
-    let positions = UInt64Array::from_iter_values(only.iter().map(|row| *row as u64));
     let picked = FlatColumn { only: Some(&only), ..flat(chunk, column) }.read(None).unwrap();
-    assert_eq!(&picked, &arrow_select::take::take(column, &positions, None).unwrap());
+    assert_eq!(&picked, &file.read(0, 0, Some(&only)));
 }
 
 #[track_caller]

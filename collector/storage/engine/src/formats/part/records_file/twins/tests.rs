@@ -1,4 +1,5 @@
 use crate::formats::hidden::HiddenSequences;
+use crate::formats::part::library_column::tests::LibraryFile;
 use crate::formats::part::tests::cache;
 use crate::formats::part::{Part, merge_parts, write_part};
 use crate::{AttributeEntries, Batch, Layout, NewBatch, OwnColumn, PartSettings, Storage};
@@ -8,7 +9,6 @@ use arrow_array::{ArrayRef, Int64Array};
 use arrow_schema::{DataType, Field};
 use basics::{Disk, OpenMode};
 use model::TimeRange;
-use parquet::arrow::arrow_reader::ParquetRecordBatchReaderBuilder;
 use std::path::PathBuf;
 use std::sync::Arc;
 use testkit::faulty_disk::FaultyDisk;
@@ -72,9 +72,9 @@ fn check(disk: &Arc<FaultyDisk>, number: i64, part: &Part, times: &[i64], delay:
     file.read_exact_at(&mut bytes, 0).unwrap();
     let mut library_times = Vec::new();
     let mut library_observed = Vec::new();
-    for batch in ParquetRecordBatchReaderBuilder::try_new(bytes::Bytes::from(bytes)).unwrap().build().unwrap() {
-        let batch = batch.unwrap();
-        let column = |name: &str| batch.column_by_name(name).unwrap().clone();
+    let file = LibraryFile::new(bytes);
+    for group in 0..file.footer.num_row_groups() {
+        let column = |name: &str| file.read(group, file.schema.index_of(name).unwrap(), None);
         library_times.extend_from_slice(column("time").as_primitive::<TimestampNanosecondType>().values());
         library_observed.extend_from_slice(column("observed").as_primitive::<Int64Type>().values());
     }
