@@ -48,11 +48,7 @@ impl Proxies {
 }
 
 /// Builds a matcher that intercepts every host but those of a list in the syntax of `NO_PROXY`.
-pub(super) fn all_hosts_except(mut direct: String) -> Matcher {
-    // The matcher applies `*` to names only.
-    if direct.split(',').any(|entry| entry.trim() == "*") {
-        direct.push_str(",0.0.0.0/0,::/0");
-    }
+pub(super) fn all_hosts_except(direct: String) -> Matcher {
     Matcher::builder().all("proxy.invalid").no(direct).build_lossy()
 }
 
