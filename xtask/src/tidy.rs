@@ -75,6 +75,7 @@ const RULES: &[Rule] = &[
     Rule { name: "every dependency is used", check: manifests::used },
     Rule { name: "every member takes the workspace's lints and package fields", check: manifests::inherited },
     Rule { name: "the build needs no flags of its own", check: manifests::no_build_flags },
+    Rule { name: "few packages have settings of their own", check: manifests::few_tuned_packages },
     Rule { name: "no mod.rs", check: files::no_mod_rs },
     Rule { name: "a file says what it is for", check: files::openings },
     Rule { name: "file names are descriptive", check: files::names },

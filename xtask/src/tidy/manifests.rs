@@ -1,5 +1,9 @@
 //! What the manifests of members may say: their name, and what they take from the root.
 
+use std::collections::BTreeSet;
+
+use toml_edit::Item;
+
 use super::Finding;
 use super::groups::folder_name;
 use super::manifest::DependencyKind;
@@ -8,6 +12,9 @@ use super::tree::Tree;
 /// Package fields that come from `[workspace.package]`.
 const INHERITED: &[&str] =
     &["version.workspace", "edition.workspace", "rust-version.workspace", "license.workspace", "publish.workspace"];
+
+/// A longer list of packages in the profiles names other crates' dependencies, and decays with each update.
+const TUNED_PACKAGES_MAX: usize = 25;
 
 /// Folder name = crate name.
 pub(super) fn names(tree: &Tree) -> Vec<Finding> {
@@ -113,4 +120,20 @@ pub(super) fn no_build_flags(tree: &Tree) -> Vec<Finding> {
         }
     }
     findings
+}
+
+/// Few packages have settings of their own, in all profiles together.
+pub(super) fn few_tuned_packages(tree: &Tree) -> Vec<Finding> {
+    let root = tree.root();
+    let mut names: BTreeSet<&str> = BTreeSet::new();
+    for profile in ["dev", "release", "dist"] {
+        if let Some(packages) = root.get(&format!("profile.{profile}.package")).and_then(Item::as_table_like) {
+            names.extend(packages.iter().map(|(name, _)| name).filter(|name| *name != "*"));
+        }
+    }
+    if names.len() <= TUNED_PACKAGES_MAX {
+        return Vec::new();
+    }
+    let message = format!("{} packages have settings of their own; at most {TUNED_PACKAGES_MAX} may", names.len());
+    vec![Finding::new("Cargo.toml", message)]
 }

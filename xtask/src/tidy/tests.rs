@@ -302,6 +302,15 @@ const PLANTS: &[(&str, Plant, &str)] = &[
         "base/wal/Cargo.toml",
     ),
     (
+        "few packages have settings of their own",
+        Append(
+            "Cargo.toml",
+            "[profile.dev]\npackage = {a={}, b={}, c={}, d={}, e={}, f={}, g={}, h={}, i={}, j={}, k={}, l={}, m={}}\n\
+             [profile.release]\npackage = {n={}, o={}, p={}, q={}, r={}, s={}, t={}, u={}, v={}, w={}, x={}, y={}, z={}}",
+        ),
+        "Cargo.toml",
+    ),
+    (
         "the build needs no flags of its own",
         File("rust-toolchain.toml", "[toolchain]\nchannel = \"1.95\"\n"),
         "rust-toolchain.toml",
