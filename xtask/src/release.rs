@@ -3,8 +3,8 @@
 //! Always true:
 //! - every suite has passed on the files that are released, unless the caller waives that;
 //! - each architecture has one binary, and its archive, package and image hold the same bytes of it;
-//! - the files depend on the commit, on packaging/pins.txt and on the versions of tar, gzip, xz and dpkg-deb. They do
-//!   not depend on the time, the user or the folder.
+//! - the files depend on the commit, on packaging/pins.txt and on the versions of tar, gzip, xz, ar and dpkg-deb. They
+//!   do not depend on the time, the user or the folder.
 //!
 //! Start at [`make`].
 

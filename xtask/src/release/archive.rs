@@ -2,9 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
+use super::architecture::Architecture;
 use super::{Program, Release, notices};
 use crate::failure::Failure;
 use crate::{files, stage};
+
+/// Machine code has no alignment, hence `pb=0`.
+const LZMA_SETTINGS: &str = "--lzma2=preset=6e,dict=64MiB,pb=0";
 
 pub(super) fn make(release: &Release<'_>, program: &Program, completions: &Path) -> Result<PathBuf, Failure> {
     let name = format!("outrigger-{}-linux-{}", release.version, program.architecture.name);
@@ -17,9 +21,14 @@ pub(super) fn make(release: &Release<'_>, program: &Program, completions: &Path)
     let plain = parent.with_added_extension("tar");
     let file = release.out.join(format!("{name}.tar.xz"));
     files::pack(&parent, &release.checkout.time, &plain)?;
+    compress(program.architecture, &plain, &file)?;
+    Ok(file)
+}
+
+/// Compresses a tar file that holds the binary of this architecture.
+pub(super) fn compress(architecture: &Architecture, plain: &Path, file: &Path) -> Result<(), Failure> {
     // The output of several threads would differ from that of one.
     let mut xz = stage::program("xz", &["--threads=1", "--stdout"]);
-    xz.args(program.architecture.xz_filter).arg("--lzma2=preset=6,dict=64MiB").arg(plain);
-    files::write_output(xz.env_remove("XZ_OPT").env_remove("XZ_DEFAULTS"), &file)?;
-    Ok(file)
+    xz.args(architecture.xz_filter).arg(LZMA_SETTINGS).arg(plain);
+    files::write_output(xz.env_remove("XZ_OPT").env_remove("XZ_DEFAULTS"), file)
 }

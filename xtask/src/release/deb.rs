@@ -2,8 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
+use super::architecture::Architecture;
 use super::binary::{COMPLETIONS, Needs};
-use super::{Program, Release, notices};
+use super::{Program, Release, archive, notices};
 use crate::failure::Failure;
 use crate::{files, stage};
 
@@ -53,8 +54,25 @@ pub(super) fn make(release: &Release<'_>, program: &Program, completions: &Path)
     files::output(touch.current_dir(&root))?;
 
     let file = release.out.join(format!("outrigger_{}_{architecture}.deb", release.version));
-    // The dpkg of Debian 11 cannot read zstd.
-    let mut build = stage::program("dpkg-deb", &["--root-owner-group", "-Zxz", "-z9", "--build"]);
-    files::output(build.arg(&root).arg(&file).env("SOURCE_DATE_EPOCH", &checkout.time))?;
+    let plain = root.with_added_extension("deb");
+    let mut build = stage::program("dpkg-deb", &["--root-owner-group", "-Znone", "--build"]);
+    files::output(build.arg(&root).arg(&plain).env("SOURCE_DATE_EPOCH", &checkout.time))?;
+    compress(program.architecture, &plain, &file)?;
     Ok(file)
+}
+
+/// Compresses the members of a package like the archive. dpkg reads xz's filter for machine code, but cannot apply it.
+pub(super) fn compress(architecture: &Architecture, plain: &Path, file: &Path) -> Result<(), Failure> {
+    let members = plain.with_extension("members");
+    files::empty_folder(&members)?;
+    files::output(stage::program("ar", &["x"]).arg(plain).current_dir(&members))?;
+    let mut join = stage::program("ar", &["qcD"]);
+    join.arg(file).arg(members.join("debian-binary"));
+    for name in ["control.tar", "data.tar"] {
+        let member = members.join(name);
+        let compressed = member.with_added_extension("xz");
+        archive::compress(architecture, &member, &compressed)?;
+        join.arg(compressed);
+    }
+    files::output(&mut join).map(drop)
 }

@@ -177,6 +177,26 @@ mod suite_packaging {
 
     #[test]
     #[ignore = "suite packaging"]
+    fn dpkg_unpacks_a_package_that_was_compressed_with_the_filter_for_machine_code() {
+        let control = "Package: shop\nVersion: 1\nArchitecture: amd64\nMaintainer: none\nDescription: a test\n";
+        let scratch = Scratch::with("deb", &[("root/DEBIAN/control", control), ("root/usr/bin/shop", "code")]);
+        files::normalise_modes(&scratch.0.join("root")).unwrap();
+        let run = |program: &str, words: &[&str]| {
+            files::output(stage::program(program, words).current_dir(&scratch.0)).unwrap()
+        };
+        run("dpkg-deb", &["-Znone", "--build", "root", "plain.deb"]);
+        let x86 = &architecture::ARCHITECTURES[0];
+        deb::compress(x86, &scratch.0.join("plain.deb"), &scratch.0.join("shop.deb")).unwrap();
+
+        assert_eq!(run("dpkg-deb", &["--field", "shop.deb", "Package"]), "shop\n");
+        run("dpkg-deb", &["--extract", "shop.deb", "unpacked"]);
+        assert_eq!(files::read(&scratch.0.join("unpacked/usr/bin/shop")).unwrap(), "code");
+        run("ar", &["x", "shop.deb", "data.tar.xz"]);
+        assert!(run("xz", &["--list", "--verbose", "--verbose", "data.tar.xz"]).contains("--x86"));
+    }
+
+    #[test]
+    #[ignore = "suite packaging"]
     fn only_the_archive_of_lua_is_sorted_however_it_was_filled() {
         // `env ar` stands in for `zig ar`.
         let scratch = Scratch::with("lua", &[("x y/a.o", "a"), ("x y/b.o", "b"), ("x y/c.o", "c")]);
