@@ -516,12 +516,12 @@ pub(crate) const SUITES: &[Suite] = &[
     },
     Suite {
         name: "packaging",
-        summary: "the tools of a release, the generated manifests, and the workflows",
+        summary: "the tools of a release and of the benchmarks, the generated manifests, and the workflows",
         budget: seconds(15),
-        installation: seconds(20),
+        installation: seconds(50),
         load: Load::HalfCore,
         needs: &[LINUX, MICROMAMBA, GIT, HELM],
-        steps: &[Step::Tests(UNITS)],
+        steps: &[Step::Tests(UNITS), Step::Check("unit tests of bench", test_benchmarks)],
         ..USUAL
     },
     Suite {
@@ -685,6 +685,12 @@ fn clippy() -> Result<(), Failure> {
     let mut command = stage::cargo(&["clippy", "--locked", "--workspace", "--all-targets", "--keep-going"]);
     command.args(["--features", profile::dev_features()]);
     stage::run(command.args(["--quiet", "--", "--deny", "warnings"]))
+}
+
+/// Uses the features of the dev build, so that only `bench` is compiled.
+fn test_benchmarks() -> Result<(), Failure> {
+    let mut command = stage::cargo(&["test", "--locked", "--workspace", "--bin", "bench"]);
+    stage::run(command.args(["--features", profile::dev_features()]))
 }
 
 /// A step of its own, because the build takes longer than a test may.
