@@ -74,7 +74,7 @@ pub(crate) enum Command {
     Infrastructure(crate::commands::infrastructure::InfrastructureArgs),
     /// Chart a PromQL query, or list all metrics
     Metrics(MetricsArgs),
-    /// Find services, operations, metrics, topics, fields and values by name
+    /// Find services, metrics, fields and other names, and messages by their words
     Find(FindArgs),
     /// Show detected problems, where they are and when they began
     Findings(FindingsArgs),

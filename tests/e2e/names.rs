@@ -137,10 +137,21 @@ fn names_come_and_go_with_the_data_and_are_shown_only_to_their_tenant_and_scope(
         serde_json::from_str(&run(&format!("outrigger find {url} --json -k topic"), &token_file)).unwrap();
     assert_eq!([&response["names"][0]["name"], &response["names"][0]["parent"]], ["refund-requests", "local"]);
 
+    let listed = run(&format!("outrigger find {url} --kind message leaking"), &token_file);
+    let [text, facts, command] = listed.lines().collect::<Vec<_>>()[..] else { panic!("{listed}") };
+    assert!(text == "leak" && facts.starts_with("  refunds, 1 record, last at "), "{listed}");
+    assert!(run(command, &token_file).contains("leak"));
+    let messages = |token: &Token| {
+        request(process.web, "GET", "/api/v1/names?q=leaks", token, &Value::Null).json().unwrap()["messages"].take()
+    };
+    assert_eq!(messages(&reader)[0]["query"]["q"], "service=refunds message:\"leak\"");
+    assert_eq!(messages(&stranger), json!([]));
+
     check(&process, &reader, "passport", &["field passport"]);
     run(&format!("outrigger delete logs {url} --since 1h --yes leak"), &token_file);
     let response = request(process.web, "GET", "/api/v1/names?q=passport", &reader, &Value::Null).json().unwrap();
     assert_eq!(response["names"], json!([]), "deleted names are gone at once");
+    assert_eq!(messages(&reader), json!([]));
 
     process.kill().unwrap();
     let process = start_ready(&plan);

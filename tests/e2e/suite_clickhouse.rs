@@ -5,6 +5,7 @@ mod contract;
 #[path = "../../collector/query/executor/src/tests/language_page/examples.rs"]
 mod examples;
 mod faults;
+mod messages;
 mod moving;
 mod operation;
 mod other_servers;

@@ -237,7 +237,7 @@ pub(crate) const SUITES: &[Suite] = &[
         summary: "limits on time, memory and stack; one test at a time",
         budget: seconds(260),
         installation: seconds(300),
-        subjects: &["service", "allocator", "receivers", "scheduler", "cache-proxy"],
+        subjects: &["service", "allocator", "receivers", "scheduler", "names", "cache-proxy"],
         needs: &[LINUX, PYTHON, REDIS],
         steps: &[at_once(1, OPTIMISED_UNITS), at_once(1, E2E)],
         ..USUAL

@@ -1,4 +1,4 @@
-//! `outrigger find`: finds anything that has a name, and shows the command that opens it.
+//! `outrigger find`: finds anything that has a name, and messages by roughly what they say. It shows the command that opens each.
 
 use crate::client::api::decode;
 use crate::client::connection::{Connection, ConnectionArgs, URL_DEFAULT};
@@ -7,9 +7,11 @@ use crate::failure::Failure;
 use crate::output::follow_up::FollowUp;
 use crate::output::response::JsonArgs;
 use crate::output::table::Table;
+use crate::output::times::{millisecond, second};
+use crate::plural::counted;
 use crate::terminal::note;
-use crate::terminal::text::{escaped, json_line};
-use api_types::names::{NameHit, NameHitKind, Names, NamesCutShort};
+use crate::terminal::text::{display_width, escaped, fitted, json_line};
+use api_types::names::{MessageHit, NameHit, NameHitKind, NameQuery, Names, NamesCutShort};
 use serde_json::json;
 use std::io::{self, IsTerminal};
 use std::time::{Duration, Instant};
@@ -18,14 +20,16 @@ use std::time::{Duration, Instant};
 const INDEXING_WAIT: Duration = Duration::from_secs(30);
 /// A longer help text is cut off in the table.
 const HELP_CHARS_MAX: usize = 40;
+/// A wider message is cut off.
+const MESSAGE_WIDTH_MAX: usize = 160;
 
-/// Find services, operations, metrics, topics, cache namespaces, fields and values by name.
+/// Find services, operations, metrics, topics, cache namespaces, fields and values by name, and messages by their words.
 #[derive(Debug, clap::Args)]
 pub(crate) struct FindArgs {
-    /// A name, a prefix, or words from a name; typos are tolerated
+    /// A name, a prefix, or words from a name or a message; typos are tolerated
     text: Vec<String>,
-    /// Search only these kinds of name
-    #[arg(long, short, value_delimiter = ',', value_parser = ["service", "operation", "metric", "topic", "namespace", "field", "value"])]
+    /// Search only these kinds
+    #[arg(long, short, value_delimiter = ',', value_parser = ["service", "operation", "metric", "topic", "namespace", "field", "value", "message"])]
     kind: Vec<String>,
     /// Maximum number of results
     #[arg(short = 'n', long, default_value_t = 10)]
@@ -57,16 +61,17 @@ pub(crate) async fn run(args: FindArgs) -> Result<(), Failure> {
     crate::terminal::print(&if args.output.json {
         json_line(&json, io::stdout().is_terminal())
     } else {
-        shown(names, &connection)
+        let sections = [shown(names, &connection), shown_messages(&response.messages)];
+        sections.into_iter().filter(|section| !section.is_empty()).collect::<Vec<_>>().join("\n")
     })?;
-    if names.is_empty() {
+    if names.is_empty() && response.messages.is_empty() {
         note(&format!(
-            "no name matches; to search the text of records, use `{}`",
+            "no name or message matches; to search the text of records, use `{}`",
             FollowUp::new("logs").argument(&text)
         ));
     }
     if let Some(reason) = missing(&response) {
-        crate::output::response::note_cut_short(&format!("names may be missing: {reason}"));
+        crate::output::response::note_cut_short(&format!("names or messages may be missing: {reason}"));
     }
     Ok(())
 }
@@ -105,16 +110,35 @@ fn command(hit: &NameHit, connection: &Connection) -> String {
         (NameHitKind::Namespace, _) if url != URL_DEFAULT => format!("{url}/ui/caches"),
         (NameHitKind::Topic, _) => FollowUp::for_bridge("queue tail").argument(&hit.name).to_string(),
         (NameHitKind::Namespace, _) => FollowUp::for_bridge("cache tail").option("namespace", &hit.name).to_string(),
-        (_, Some(query)) => {
-            let command = match query.signal.as_str() {
-                "spans" => "traces",
-                "metrics" => "metrics",
-                _ => "logs",
-            };
-            FollowUp::new(command).argument(&query.q).to_string()
-        }
+        (_, Some(query)) => search_command(query).to_string(),
         (_, None) => String::new(),
     }
+}
+
+fn search_command(query: &NameQuery) -> FollowUp {
+    let command = match query.signal.as_str() {
+        "spans" => "traces",
+        "metrics" => "metrics",
+        _ => "logs",
+    };
+    FollowUp::new(command).argument(&query.q)
+}
+
+/// Each message takes three lines, because its text and its search are too long for a table.
+fn shown_messages(messages: &[MessageHit]) -> String {
+    messages.iter().map(shown_message).collect::<Vec<_>>().join("\n")
+}
+
+fn shown_message(hit: &MessageHit) -> String {
+    let mut text = escaped(&hit.text);
+    if display_width(&text) > MESSAGE_WIDTH_MAX {
+        text = fitted(&text, MESSAGE_WIDTH_MAX);
+    }
+    let service = escaped(&hit.service);
+    let count = counted(hit.count, if hit.exception_id.is_some() { "exception" } else { "record" });
+    let last = second(hit.last_seen);
+    let command = search_command(&hit.query).option("start", millisecond(hit.start.timestamp()));
+    format!("{text}\n  {service}, {count}, last at {last}\n  {command}\n")
 }
 
 fn missing(response: &Names) -> Option<String> {
@@ -126,7 +150,7 @@ fn missing(response: &Names) -> Option<String> {
             let bridges: Vec<String> = response.missing_bridges.iter().map(|name| escaped(name)).collect();
             format!("no response from {}", bridges.join(", "))
         }
-        NamesCutShort::Limit => "the name index is full, so names from the oldest data are omitted".to_owned(),
+        NamesCutShort::Limit => "the name index is full, so the oldest data is omitted".to_owned(),
         NamesCutShort::Memory => "the collector has too little memory to index all of its data".to_owned(),
         NamesCutShort::Damaged => "a part is damaged; run `outrigger data check` for details".to_owned(),
         NamesCutShort::Unreachable => "some data could not be fetched from remote storage; try again".to_owned(),

@@ -71,6 +71,13 @@ pub(crate) fn reasons(nothing: Option<&Nothing>) -> Vec<String> {
                 None => format!("  {found} is similar to {asked}"),
             });
         }
+        if let Some(words) = &nothing.words
+            && nothing.last_before.is_none()
+            && nothing.first_after.is_none()
+        {
+            let command = FollowUp::new("find").option("kind", "message").argument(words);
+            lines.push(format!("  for messages that say something similar, try: {command}"));
+        }
         if let Some(time) = nothing.last_before.map(second) {
             lines.push(format!("  the last match before this range was at {time}; widen --since, or use --start"));
         }

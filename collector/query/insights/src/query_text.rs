@@ -1,6 +1,7 @@
 //! Writes queries in the search language, as a person would, so that every fact can be looked up.
 
 use model::UNNAMED_SERVICE;
+use model::limits::REGEX_BYTES_MAX;
 use text_index::PLACEHOLDER;
 
 /// Most characters of a message in a query: enough to tell it from others.
@@ -59,6 +60,21 @@ pub(crate) fn push_literally(regex: &mut String, text: &str) {
 /// The messages of a shape: the text between its variables, piece by piece.
 pub fn for_shape(shape: &str) -> String {
     for_texts("body", &shape_texts(shape))
+}
+
+/// The records whose whole field has this shape, as in `message:/^order \S* accepted$/`. `variable` is the regular expression
+/// for each variable. Returns `None` if the expression would be too long.
+pub fn for_whole_shape(field: &str, shape: &str, variable: &str) -> Option<String> {
+    let mut regex = String::from("^");
+    for character in shape.chars() {
+        match character {
+            PLACEHOLDER => regex.push_str(variable),
+            _ if character.is_control() => regex.push_str(&format!(r"\x{:02x}", u32::from(character))),
+            _ => push_literally(&mut regex, character.encode_utf8(&mut [0; 4])),
+        }
+    }
+    regex.push('$');
+    (regex.len() <= REGEX_BYTES_MAX).then(|| format!("{field}:/{regex}/"))
 }
 
 /// The records whose field has all these texts.

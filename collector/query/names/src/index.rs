@@ -1,5 +1,5 @@
 //! The index of one tenant's names: services, operations, fields and their frequent values, metrics, topics and cache
-//! namespaces.
+//! namespaces. Its log patterns and exception groups are in [`messages`].
 //!
 //! Ingestion does nothing for it, and nothing is stored. Each search first compares the index with the stores: it reads
 //! the batches and parts that it has not seen, which never change, and drops the names of those that are gone.
@@ -13,19 +13,22 @@
 
 mod catalog;
 mod field_tally;
+mod messages;
 mod metrics;
 mod name;
 mod records;
 mod throttle;
 
+pub use messages::{FoundMessage, MessagesRequest, MessagesResult};
 pub use metrics::MetricSources;
 pub use name::{Name, NameKind};
 
-use crate::limits::{INDEX_BUILD_STEP, INDEX_PAUSE_MAX, NAMES_CATCH_UP_TIME};
+use crate::limits::{INDEX_BUILD_STEP, INDEX_PAUSE_MAX, MESSAGE_INDEXES_MAX, NAMES_CATCH_UP_TIME};
 use crate::name_index::{NameIndex, NameIndexBuilder, NameIndexError};
 use basics::{Clock, ErrorClass, MemoryBudget};
 use catalog::{Catalog, Source, SourceId, Totals};
 use executor::{CutShort, QueryError, QueryGuard};
+use messages::MessageIndex;
 use metrics::MetricNames;
 use model::{ServiceNames, Telemetry};
 use record_store::Snapshot;
@@ -43,6 +46,9 @@ pub struct TenantNames {
     builds: Throttle,
     /// The last search did not get through all sources.
     was_behind: bool,
+    /// One for each environment that was searched; the most recently used is last.
+    messages: Vec<MessageIndex>,
+    message_memory: MemoryBudget,
 }
 
 /// The names of the catalog at some moment.
@@ -130,6 +136,8 @@ impl TenantNames {
     /// An empty index that is charged to `memory`.
     pub fn new(memory: MemoryBudget) -> TenantNames {
         TenantNames {
+            messages: Vec::new(),
+            message_memory: memory.share(memory.limit_bytes() / 2),
             catalog: Catalog::new(memory),
             metrics: MetricNames::default(),
             index: None,
@@ -167,6 +175,30 @@ impl TenantNames {
         let cut_short = [of_metrics, of_records, of_index, of_catalog].into_iter().flatten().min();
         let result = self.find(request, guard).inspect_err(|_| self.index = None)?;
         Ok(NamesResult { cut_short, ..result })
+    }
+
+    /// Like [`TenantNames::search`], for log patterns and exception groups.
+    pub fn search_messages(
+        &mut self,
+        sources: &NameSources<'_>,
+        request: &MessagesRequest,
+        guard: &QueryGuard,
+    ) -> Result<MessagesResult, NamesError> {
+        let mut index = match self.messages.iter().position(|index| index.environment == request.environment) {
+            Some(position) => self.messages.remove(position),
+            None => MessageIndex::new(request.environment.clone(), self.message_memory.clone()),
+        };
+        let is_memory_short = self.message_memory.used_bytes() > self.message_memory.limit_bytes() / 2;
+        if is_memory_short {
+            self.messages.clear();
+        } else if self.messages.len() == MESSAGE_INDEXES_MAX {
+            self.messages.remove(0);
+        }
+        let result = index.search(sources, request, guard);
+        if !matches!(result, Err(NamesError::Index(_))) {
+            self.messages.push(index);
+        }
+        result
     }
 
     /// Drops the sources that are gone or had records deleted, and reads the missing ones, newest first.

@@ -1,6 +1,6 @@
-//! Helps to write a query: searches the names that a tenant's data contains, and explains why a query matched nothing.
+//! Helps to write a query: searches the names and messages in a tenant's data, and explains why a query matched nothing.
 //!
-//! Start at [`TenantNames::search`] and [`nothing`].
+//! Start at [`TenantNames::search`], [`TenantNames::search_messages`] and [`nothing`].
 
 mod index;
 mod limits;
@@ -9,7 +9,8 @@ mod name_key;
 mod no_results;
 
 pub use index::{
-    FoundName, MetricSources, Name, NameKind, NameSources, NamesError, NamesRequest, NamesResult, TenantNames,
+    FoundMessage, FoundName, MessagesRequest, MessagesResult, MetricSources, Name, NameKind, NameSources, NamesError,
+    NamesRequest, NamesResult, TenantNames,
 };
 pub use limits::NAME_BYTES_MAX;
 pub use name_index::NameIndexError;

@@ -88,3 +88,35 @@ pub(crate) const NAMES_REMOTE_PARTS_MAX: usize = 256;
 pub(crate) const NAMES_EXTERNAL_RECORDS_MAX: usize = 20_000;
 /// It reads them again when the newest time has advanced by about this much.
 pub(crate) const NAMES_EXTERNAL_PERIOD_NANOS: i64 = 10_000_000_000;
+
+/// Most environments of a tenant that have an index of messages. The least recently used index is dropped.
+pub(crate) const MESSAGE_INDEXES_MAX: usize = 4;
+/// Most shapes and exception groups in one index. Beyond it the oldest sources are evicted, and responses say so.
+pub(crate) const WORDINGS_MAX: usize = 100_000;
+/// Evicted sources are not read again for this long.
+pub(crate) const EVICTION_TIME: Duration = Duration::from_secs(600);
+/// Only this much of a message is indexed.
+pub(crate) const WORDING_BYTES_MAX: usize = 512;
+/// The memory of a wording besides its texts: its entries in the catalog, and its document.
+pub(crate) const WORDING_ENTRY_BYTES: u64 = 256;
+/// The letters of a word beyond about this many bytes are ignored.
+pub(crate) const TERM_BYTES_MAX: usize = 48;
+/// A segment is merged with the new wordings unless it has this many times more,
+pub(crate) const SEGMENT_GROWTH: usize = 4;
+/// and more than this.
+pub(crate) const SMALL_SEGMENT_WORDINGS: usize = 32;
+/// Further words of a query for messages are ignored.
+pub(crate) const MESSAGE_QUERY_WORDS_MAX: usize = 16;
+/// A word of a query matches at most this many terms of a segment, the most similar ones.
+pub(crate) const SIMILAR_TERMS_MAX: usize = 48;
+/// The messages of a response are chosen from this many documents.
+pub(crate) const MESSAGE_CANDIDATES_MAX: usize = 200;
+
+/// The messages in a database are counted in slices of this length.
+pub(crate) const EXTERNAL_SLICE: Duration = Duration::from_secs(6 * 3_600);
+/// Only the newest slices are read: 30 days.
+pub(crate) const EXTERNAL_SLICES_MAX: usize = 120;
+/// After this time without a search the database is divided anew, because its new records would be too many for one source.
+pub(crate) const EXTERNAL_IDLE_MAX: Duration = Duration::from_secs(6 * 3_600);
+/// The same happens beyond this many sources.
+pub(crate) const EXTERNAL_SOURCES_MAX: usize = 2_000;

@@ -122,19 +122,8 @@ struct Keys {
 impl NameIndexBuilder {
     /// Starts an empty index.
     pub(crate) fn new() -> Result<NameIndexBuilder, NameIndexError> {
-        let indexing = TextFieldIndexing::default()
-            .set_tokenizer("whitespace")
-            .set_fieldnorms(false)
-            .set_index_option(IndexRecordOption::Basic);
-        let mut schema = Schema::builder();
-        for name in FIELD_NAMES {
-            schema.add_text_field(name, TextOptions::default().set_indexing_options(indexing.clone()));
-        }
-        // By default tantivy starts a thread for stored fields, even when there are none.
-        let settings = IndexSettings { docstore_compress_dedicated_thread: false, ..IndexSettings::default() };
         let directory = RamDirectory::create();
-        let builder = Index::builder().schema(schema.build()).settings(settings);
-        let writer = builder.single_segment_index_writer(directory.clone(), NAME_WRITER_BYTES)?;
+        let writer = segment_writer(&FIELD_NAMES, directory.clone())?;
         Ok(NameIndexBuilder { writer, directory, keys: Keys::default() })
     }
 
@@ -159,11 +148,7 @@ impl NameIndexBuilder {
 
     /// Writes the segment.
     pub(crate) fn finish(mut self) -> Result<NameIndex, NameIndexError> {
-        let segments = self.writer.finalize()?.searchable_segments()?;
-        let reader = match segments.first() {
-            Some(segment) if !self.keys.ends.is_empty() => Some(SegmentReader::open(segment)?),
-            _ => None,
-        };
+        let reader = if self.keys.ends.is_empty() { None } else { open_segment(self.writer)? };
         self.keys.text.shrink_to_fit();
         Ok(NameIndex { reader, keys: self.keys, segment_bytes: self.directory.total_mem_usage() })
     }
@@ -221,6 +206,27 @@ impl NameIndex {
         apply(&WHOLE_RULES, reader, &query.letters, &mut costs, may_continue)?;
         Ok(costs)
     }
+}
+
+/// Starts a segment in memory whose fields hold terms between spaces.
+pub(crate) fn segment_writer(fields: &[&str], directory: RamDirectory) -> tantivy::Result<SingleSegmentIndexWriter> {
+    let indexing = TextFieldIndexing::default()
+        .set_tokenizer("whitespace")
+        .set_fieldnorms(false)
+        .set_index_option(IndexRecordOption::Basic);
+    let mut schema = Schema::builder();
+    for name in fields {
+        schema.add_text_field(name, TextOptions::default().set_indexing_options(indexing.clone()));
+    }
+    // By default tantivy starts a thread for stored fields, even when there are none.
+    let settings = IndexSettings { docstore_compress_dedicated_thread: false, ..IndexSettings::default() };
+    let builder = Index::builder().schema(schema.build()).settings(settings);
+    builder.single_segment_index_writer(directory, NAME_WRITER_BYTES)
+}
+
+/// Writes a segment and opens it.
+pub(crate) fn open_segment(writer: SingleSegmentIndexWriter) -> tantivy::Result<Option<SegmentReader>> {
+    writer.finalize()?.searchable_segments()?.first().map(SegmentReader::open).transpose()
 }
 
 /// Lists the wanted names that match, given the cost of every name.

@@ -1,7 +1,8 @@
-//! Names that match a search.
+//! Names and messages that match a search.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use service::json::Time;
 
 /// Matching names, best match first.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
@@ -9,7 +10,11 @@ pub struct Names {
     pub names: Vec<NameHit>,
     /// True when more names match.
     pub has_more: bool,
-    /// Why names may be missing; null when none are.
+    /// The log patterns and exception groups that say roughly what `q` says, best match first.
+    pub messages: Vec<MessageHit>,
+    /// True when more messages match.
+    pub has_more_messages: bool,
+    /// Why names or messages may be missing; null when none are.
     pub cut_short: Option<NamesCutShort>,
     /// The bridges whose topics or namespaces are missing, such as `queue-bridge shop`.
     pub missing_bridges: Vec<String>,
@@ -34,6 +39,28 @@ pub struct NameHit {
     pub has_typo: bool,
     /// For each signal that has the name, a query that shows its data.
     pub queries: Vec<NameQuery>,
+}
+
+/// A matching log pattern or exception group.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct MessageHit {
+    /// The pattern, with `<_>` for what varies in it; or the type, the place and a message of the exception group.
+    pub text: String,
+    /// The id of the exception group; null for a pattern.
+    pub exception_id: Option<String>,
+    pub service: String,
+    /// How often it occurs in the stored records of the request's environment.
+    pub count: u64,
+    /// The time of its last record.
+    pub last_seen: Time,
+    /// False when some word of `q` matches nothing in it.
+    pub has_all_words: bool,
+    /// The search for its records.
+    pub query: NameQuery,
+    /// The start of a range that has all these records.
+    pub start: Time,
+    /// The end of that range, exclusive.
+    pub end: Time,
 }
 
 /// What a name stands for.
@@ -74,7 +101,7 @@ pub enum NamesCutShort {
     Indexing,
     /// A bridge did not respond; see `missing_bridges`.
     Bridge,
-    /// There are more names of a kind than the index holds.
+    /// There are more names of a kind, or more messages, than the index holds.
     Limit,
     /// Data of another collector has not reached this one.
     Missing,

@@ -24,6 +24,8 @@ pub struct Nothing {
     pub unknown_fields: Vec<UnknownField>,
     /// If each condition matches alone: the query without each of them.
     pub without: Vec<CountedQuery>,
+    /// The words that the query looks for in texts. `/api/v1/names?kind=message` finds the messages that resemble them.
+    pub words: Option<String>,
 }
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]

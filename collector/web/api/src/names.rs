@@ -1,4 +1,5 @@
-//! `GET /api/v1/names`: finds anything that has a name, by its beginning and in spite of typing errors.
+//! `GET /api/v1/names`: finds anything that has a name, by its beginning and in spite of typing errors, and messages by roughly
+//! what they say.
 //!
 //! Always true:
 //! - a tenant's index holds that tenant's names only, and topics and cache namespaces are shown only to credentials
@@ -10,6 +11,7 @@
 
 mod bridge_listings;
 mod indexes;
+mod messages;
 mod queries;
 
 pub use indexes::NameIndexes;
@@ -27,7 +29,10 @@ use axum::http::Extensions;
 use basics::{ErrorClass, TenantName};
 use executor::{CutShort, QueryGuard};
 use model::{Telemetry, TimeRange};
-use names::{FoundName, MetricSources, NAME_BYTES_MAX, NameKind, NameSources, NamesRequest, NamesResult, TenantNames};
+use names::{
+    FoundName, MessagesRequest, MessagesResult, MetricSources, NAME_BYTES_MAX, NameKind, NameSources, NamesError,
+    NamesRequest, NamesResult, TenantNames,
+};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use service::ApiError;
@@ -37,6 +42,9 @@ use std::sync::Arc;
 
 const NAMES_DEFAULT: usize = 20;
 const NAMES_MAX: usize = 500;
+const MESSAGES_MAX: usize = 20;
+/// The kind of log patterns and exception groups, which are listed apart from names.
+const MESSAGE_KIND: &str = "message";
 
 /// The parameters of a search for names.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
@@ -45,14 +53,22 @@ pub(crate) struct NamesParams {
     /// The text to complete, up to 256 bytes. Without it the most frequent names are listed.
     #[serde(default)]
     q: String,
-    /// Only these kinds, separated by commas: `service`, `operation`, `metric`, `topic`, `namespace`, `field`, `value`.
+    /// Only these kinds, separated by commas: `service`, `operation`, `metric`, `topic`, `namespace`, `field`, `value`,
+    /// `message`.
     kind: Option<String>,
     /// Only names that occur in this signal: `logs`, `spans` or `metrics`.
     signal: Option<String>,
     /// Only the values of this field, the operations of this service, or the names of this bridge.
     parent: Option<String>,
-    /// Maximum number of names, from 1 to 500; 20 by default.
+    /// Maximum number of names, from 1 to 500; 20 by default. It also limits messages, of which there are at most 20.
     limit: Option<String>,
+}
+
+/// The parameters after checking.
+struct FindRequest {
+    names: NamesRequest,
+    /// `None` when no messages are wanted.
+    messages: Option<MessagesRequest>,
 }
 
 /// Each kind with its name in parameters, and the scope that it needs.
@@ -71,12 +87,13 @@ where
     QueryState: FromRef<S>,
     Arc<NameIndexes>: FromRef<S>,
 {
-    let operation = Operation::get("/api/v1/names", "Finds names by prefix, tolerating typos")
-        .named("search", "find_names")
-        .description("Topics need the scope `queue` as well, and cache namespaces the scope `cache`.")
-        .query::<NamesParams>()
-        .json::<Names>(200, "The names that match, best first.")
-        .errors(&[400, 503]);
+    let operation =
+        Operation::get("/api/v1/names", "Finds names by prefix and messages by their words, tolerating typos")
+            .named("search", "find_names")
+            .description("Topics need the scope `queue` as well, and cache namespaces the scope `cache`.")
+            .query::<NamesParams>()
+            .json::<Names>(200, "The names and messages that match, best first.")
+            .errors(&[400, 503]);
     routes.add(operation, find);
 }
 
@@ -97,8 +114,8 @@ pub(crate) async fn find(
     let credential = format!("{proof:?} {} {}", access.allows(Scope::Admin), access.name());
     let entry = indexes.for_tenant(&tenant, started);
     let missing_bridges = match extensions.get::<Bridges>() {
-        Some(bridges) if request.signal.is_none() => {
-            entry.listings.refresh(bridges, &request.kinds, &credential, &extensions, &indexes.background).await
+        Some(bridges) if request.names.signal.is_none() => {
+            entry.listings.refresh(bridges, &request.names.kinds, &credential, &extensions, &indexes.background).await
         }
         Some(_) | None => Vec::new(),
     };
@@ -117,14 +134,15 @@ pub(crate) async fn find(
         *slot = Some(index);
         drop(slot);
         let took_ms = json::milliseconds(state.clock.monotonic().saturating_sub(started));
-        let mut response = render_names(found?, request.signal, missing_bridges, took_ms);
+        let (names, messages) = found.map_err(|error| ApiError::new(error.class(), error.to_string()))?;
+        let mut response = render_names(&names, messages, request.names.signal, missing_bridges, took_ms);
         response.cut_short = response.cut_short.or(is_lacking.then_some(NamesCutShort::Missing));
         ResponseWriter::new(state.pool.text_memory(&tenant), guard).json(&response)
     })
     .await
 }
 
-fn parse(params: NamesParams, access: &Access) -> Result<NamesRequest, ApiError> {
+fn parse(params: NamesParams, access: &Access) -> Result<FindRequest, ApiError> {
     if params.q.len() > NAME_BYTES_MAX {
         return Err(ApiError::parameter("q", format!("q must be at most {NAME_BYTES_MAX} bytes")));
     }
@@ -132,11 +150,15 @@ fn parse(params: NamesParams, access: &Access) -> Result<NamesRequest, ApiError>
         Some(text) => text
             .split(',')
             .take(KINDS.len() * 2)
+            .filter(|text| text.trim() != MESSAGE_KIND)
             .map(|text| {
                 let (kind, _, scope) =
                     KINDS.into_iter().find(|(_, name, _)| *name == text.trim()).ok_or_else(|| {
                         let allowed = KINDS.map(|(_, name, _)| name).join(", ");
-                        ApiError::parameter("kind", format!("unknown kind {text:?}; allowed: {allowed}"))
+                        ApiError::parameter(
+                            "kind",
+                            format!("unknown kind {text:?}; allowed: {allowed}, {MESSAGE_KIND}"),
+                        )
                     })?;
                 access.require(scope).map(|()| kind)
             })
@@ -152,33 +174,52 @@ fn parse(params: NamesParams, access: &Access) -> Result<NamesRequest, ApiError>
         })
         .transpose()?;
     let limit = number("limit", params.limit.as_deref(), 1..=NAMES_MAX, NAMES_DEFAULT)?;
-    Ok(NamesRequest { text: params.q, kinds, signal, parent: params.parent, limit })
+    let has_messages = match &params.kind {
+        Some(kinds) => kinds.split(',').any(|kind| kind.trim() == MESSAGE_KIND),
+        None => signal.is_none() && params.parent.is_none(),
+    };
+    let environment = access.environment().cloned();
+    let messages = MessagesRequest { text: params.q.clone(), environment, limit: limit.min(MESSAGES_MAX) };
+    let names = NamesRequest { text: params.q, kinds, signal, parent: params.parent, limit };
+    Ok(FindRequest { names, messages: has_messages.then_some(messages) })
 }
 
 fn search(
     index: &mut TenantNames,
     state: &QueryState,
     tenant: &TenantName,
-    request: &NamesRequest,
+    request: &FindRequest,
     guard: &QueryGuard,
-) -> Result<NamesResult, ApiError> {
+) -> Result<(NamesResult, MessagesResult), NamesError> {
     let clock = &*state.clock;
     let tenant = state.ingest.tenants().find(tenant);
     let records = [&state.logs, &state.spans].map(|signal| signal.store.snapshot_for(tenant));
-    let found = match tenant {
+    let without_metrics = NameSources { records: &records, metrics: None, clock };
+    let names = match tenant {
+        _ if request.names.kinds.is_empty() => NamesResult::default(),
         Some(tenant) => {
             let newest = &state.metrics.latest;
             let history = &state.metrics.history;
             let metrics = MetricSources { families: &|| newest.families(tenant), series: &|| history.snapshot(tenant) };
-            index.search(&NameSources { records: &records, metrics: Some(metrics), clock }, request, guard)
+            index.search(&NameSources { records: &records, metrics: Some(metrics), clock }, &request.names, guard)?
         }
-        None => index.search(&NameSources { records: &records, metrics: None, clock }, request, guard),
+        None => index.search(&without_metrics, &request.names, guard)?,
     };
-    found.map_err(|error| ApiError::new(error.class(), error.to_string()))
+    let messages = match &request.messages {
+        Some(messages) => index.search_messages(&without_metrics, messages, guard)?,
+        None => MessagesResult::default(),
+    };
+    Ok((names, messages))
 }
 
-fn render_names(found: NamesResult, signal: Option<Telemetry>, missing_bridges: Vec<String>, took_ms: f64) -> Names {
-    let of_data = found.cut_short.map(|reason| match reason {
+fn render_names(
+    found: &NamesResult,
+    found_messages: MessagesResult,
+    signal: Option<Telemetry>,
+    missing_bridges: Vec<String>,
+    took_ms: f64,
+) -> Names {
+    let of_data = found.cut_short.or(found_messages.cut_short).map(|reason| match reason {
         CutShort::Replaying => NamesCutShort::Replaying,
         CutShort::Damaged => NamesCutShort::Damaged,
         CutShort::Unreachable => NamesCutShort::Unreachable,
@@ -186,9 +227,12 @@ fn render_names(found: NamesResult, signal: Option<Telemetry>, missing_bridges: 
         CutShort::Deadline => NamesCutShort::Indexing,
     });
     let of_bridges = (!missing_bridges.is_empty()).then_some(NamesCutShort::Bridge);
-    let cut_short = of_data.or(of_bridges).or(found.is_truncated.then_some(NamesCutShort::Limit));
+    let is_truncated = found.is_truncated || found_messages.is_truncated;
+    let cut_short = of_data.or(of_bridges).or(is_truncated.then_some(NamesCutShort::Limit));
     let names = found.names.iter().map(|found| render_hit(found, signal)).collect();
-    Names { names, has_more: found.has_more, cut_short, missing_bridges, took_ms }
+    let has_more_messages = found_messages.has_more;
+    let messages = found_messages.messages.into_iter().map(messages::render_message).collect();
+    Names { names, has_more: found.has_more, messages, has_more_messages, cut_short, missing_bridges, took_ms }
 }
 
 fn render_hit(found: &FoundName, only: Option<Telemetry>) -> NameHit {

@@ -86,6 +86,9 @@ pub(crate) fn search(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
     }
     if all.is_empty() {
         report.add("why_nothing_matched", response.nothing());
+        if let Some(words) = response.nothing().and_then(|nothing| nothing.words.as_ref()) {
+            report.suggest("Messages that say something similar", "names", json!({ "q": words, "kind": "message" }));
+        }
         report.suggest("Available fields", "fields", all_fields);
     }
     report.put("records", shown);

@@ -2,7 +2,7 @@
 
 use crate::arguments::{Call, address, encoded, within};
 use crate::report::Report;
-use api_types::names::Names;
+use api_types::names::{MessageHit, Names};
 use api_types::services::{Operations, RequestStats, ServiceGraph, Services};
 use axum::body::Bytes;
 use serde_json::{Value, from_slice, json};
@@ -106,7 +106,7 @@ pub(crate) fn names_targets(call: &Call) -> Result<Vec<String>, ApiError> {
 pub(crate) fn names(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report> {
     let mut report = Report::new(call.timeless_link("", &[]), "raise the limit, or add a word or a kind");
     let response: Names = from_slice(&bodies[0])?;
-    report.has_more = response.has_more;
+    report.has_more = response.has_more || response.has_more_messages;
     report.cut_short = json!(response.cut_short).as_str().map(str::to_owned);
     let all = &response.names;
     if let Some(query) = all.first().and_then(|name| name.queries.first()) {
@@ -123,5 +123,10 @@ pub(crate) fn names(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report>
         })
     });
     report.add("names", names.collect::<Value>());
+    if let Some(MessageHit { query, start, end, .. }) = response.messages.first() {
+        let arguments = json!({ "signal": query.signal, "q": query.q, "start": start, "end": end });
+        report.suggest("Records of the first message", "search", arguments);
+        report.add("messages", &response.messages);
+    }
     Ok(report)
 }

@@ -150,11 +150,15 @@ pub(crate) static TOOLS: [Tool; 14] = [
     },
     Tool {
         name: "names",
-        description: "Finds services, operations, metrics, fields and values by partial name, tolerating typos, and \
-        returns a query for each.",
+        description: "Finds services, operations, metrics, fields and values by partial name, and log messages and \
+        exceptions by roughly what they say. Tolerates typos, and returns a query for each.",
         parameters: &[
-            required("q", "Words of the name."),
-            optional("kind", Kind::OneOf(&["service", "operation", "metric", "field", "value"]), "Default all."),
+            required("q", "Words of the name or the message."),
+            optional(
+                "kind",
+                Kind::OneOf(&["service", "operation", "metric", "field", "value", "message"]),
+                "Default all.",
+            ),
             LIMIT,
         ],
         has_range: false,

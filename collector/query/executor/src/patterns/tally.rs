@@ -6,7 +6,7 @@
 use super::counts::PatternGrouping;
 use crate::limits::ENTRY_BYTES;
 use crate::scan::HeldMemory;
-use basics::TextHash;
+use basics::{TextHash, Timestamp};
 use filter::{QueryGuard, Stop};
 use model::{ServiceId, Stream};
 use record_store::is_plain_shape;
@@ -83,6 +83,11 @@ impl CountedPattern {
     /// How many records it has.
     pub fn count(&self) -> u64 {
         self.cells.iter().map(|cell| cell.count).sum()
+    }
+
+    /// The exact time of its newest record.
+    pub fn newest_time(&self) -> Timestamp {
+        Timestamp(self.newest.time)
     }
 
     #[inline]

@@ -35,7 +35,7 @@ pub(super) struct RecordSource {
     pub(super) id: SourceId,
     pub(super) source: Source,
     /// Holds this source alone.
-    snapshot: Snapshot,
+    pub(super) snapshot: Snapshot,
 }
 
 /// The names of a source.

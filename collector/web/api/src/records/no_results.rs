@@ -7,7 +7,7 @@ use api_core::query::QueryContext;
 use api_types::completeness::CutShortReason;
 use api_types::no_results::{CountedQuery, NearMatch, Nothing, UnknownField};
 use executor::{Cell, PipelineRequest, PipelineResult, PipelineRows, QueryError, QueryGuard, SearchRequest};
-use model::{Field, Filter, Signal, TimeRange, Value};
+use model::{Field, Filter, RecordField, Signal, TextTarget, TimeRange, Value};
 use names::{CountedFilter, Near, NoResultsReport, NoResultsRequest};
 use record_store::Snapshot;
 use service::ApiError;
@@ -29,6 +29,7 @@ pub(crate) fn diagnose(
     let unknown = unknown_fields(snapshot, fields, range, guard)?;
     Ok(Nothing {
         advice: advice::for_empty_search(ctx, filter, range)?,
+        words: Some(searched_words(filter).join(" ")).filter(|words| !words.is_empty()),
         ..to_response(&response, unknown, snapshot.signal())
     })
 }
@@ -110,6 +111,21 @@ fn to_response(response: &NoResultsReport, unknown_fields: Vec<UnknownField>, si
         near: response.near.iter().map(|near| render_near(response, signal, near)).collect(),
         unknown_fields,
         without: response.without.iter().map(|counted| render_counted(signal, counted)).collect(),
+        words: None,
+    }
+}
+
+/// The terms that a filter wants to find in a message.
+fn searched_words(filter: &Filter) -> Vec<&str> {
+    match filter {
+        Filter::And(filters) | Filter::Or(filters) => filters.iter().flat_map(searched_words).collect(),
+        Filter::Text { target, term } | Filter::Exact { target, term } => match target {
+            TextTarget::Anywhere | TextTarget::Field(Field::Body | Field::Record(RecordField::Message)) => {
+                vec![&term.text]
+            }
+            TextTarget::Field(_) | TextTarget::Printed(_) => Vec::new(),
+        },
+        _ => Vec::new(),
     }
 }
 

@@ -70,6 +70,23 @@ test('every kind of name leads to its page by keyboard alone, in spite of typing
   await context.close();
 });
 
+test('a message is found by roughly what it says, in the finder and after an empty search', async () => {
+  const logRecords = [1, 2, 3].map((number) => ({ body: { stringValue: `refund r${number} failed: ledger locked` } }));
+  const resource = { attributes: pairs({ 'service.name': 'books' }) };
+  await send(OTLP, '/v1/logs', { resourceLogs: [{ resource, scopeLogs: [{ logRecords }] }] });
+  const { page, context, troubles } = await open(browser, '/ui/logs?q=ledger');
+  await page.getByText('refund r3 failed').first().waitFor();
+  await page.goto(page.url().replace('q=ledger', 'q=ledgers+locking'));
+  await page.locator('.nothing .similar', { hasText: 'books · 3 times' }).waitFor();
+  await find(page, 'refund failure', '/logs');
+  expect(parameter(page, 'q')).toBe('service=books message:"refund" message:"failed: ledger locked"');
+  await page.getByText('refund r1 failed').first().waitFor();
+  await find(page, 'level:error', '/logs');
+  expect(parameter(page, 'q')).toBe('level:error');
+  expect(troubles).toEqual([]);
+  await context.close();
+});
+
 test('a syllable under composition finds names, and its Enter opens nothing', async () => {
   const { page, context } = await open(browser, '/ui/services', { language: 'ko' });
   await page.getByRole('button', { name: '찾기' }).click();

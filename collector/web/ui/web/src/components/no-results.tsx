@@ -6,8 +6,12 @@ import { hrefWith } from '../frame/router';
 import { plural, texts } from '../frame/texts';
 import { dateTime } from '../frame/time';
 import { AdviceList } from './advice';
+import { messageFacts, messageHref, useNames } from '../lib/names';
 import { withField } from '../lib/query-syntax';
 import { PartialNotice } from './error-notice';
+import { patternText } from './patterns';
+
+const SIMILAR_MESSAGES = 5;
 
 const text = texts({
   en: {
@@ -19,6 +23,7 @@ const text = texts({
     spans: (count: string) => plural(count, 'span'),
     unknown: (field: string) => `No record has the field ${field}.`,
     near: 'Did you mean',
+    similar: 'Messages that say something similar:',
     nearest: 'Nearest match:',
     before: 'before the range',
     after: 'after the range',
@@ -34,6 +39,7 @@ const text = texts({
     spans: (count: string) => `스팬 ${count}개`,
     unknown: (field: string) => `${field} 필드가 있는 데이터가 없습니다.`,
     near: '추천 검색어:',
+    similar: '비슷한 내용의 메시지:',
     nearest: '가장 가까운 결과:',
     before: '범위 이전',
     after: '범위 이후',
@@ -87,6 +93,7 @@ export function NoResults({ why, q, of }: NoResultsProps) {
             </p>
           ),
       )}
+      {why?.words && <SimilarMessages words={why.words} />}
       {without.length > 0 && <p>{text().less}</p>}
       {without.map((one) => (
         <p key={one.q}>
@@ -111,5 +118,22 @@ export function NoResults({ why, q, of }: NoResultsProps) {
       </p>
       {why?.cut_short && <PartialNotice reason={why.cut_short} />}
     </div>
+  );
+}
+
+function SimilarMessages({ words }: { words: string }) {
+  const { value, error, isLoading } = useNames({ q: words, kind: 'message', limit: SIMILAR_MESSAGES });
+  // The messages of an earlier search would mislead, and polling while the server indexes must not hide them.
+  const isStale = error !== undefined || (isLoading && value?.cut_short !== 'indexing');
+  if (!value || isStale || value.messages.length === 0) return null;
+  return (
+    <>
+      <p>{text().similar}</p>
+      {value.messages.map((message) => (
+        <p key={message.query.q} class="similar">
+          <a href={messageHref(message)}>{patternText(message.text)}</a>, {messageFacts(message)}
+        </p>
+      ))}
+    </>
   );
 }

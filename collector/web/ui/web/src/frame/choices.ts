@@ -1,8 +1,9 @@
 // What the finder offers for a text, and where each choice leads.
 import { withPrefix } from '../api/prefix';
 import { pages } from '../pages';
-import type { Name } from '../lib/names';
-import { phrase } from '../lib/query-syntax';
+import { patternText } from '../components/patterns';
+import { messageFacts, messageHref, messagePage, type Message, type Name } from '../lib/names';
+import { isQuery, phrase } from '../lib/query-syntax';
 import { traceIdIn } from '../lib/trace-id';
 import { carried } from './range';
 import { href, hrefOf, path } from './router';
@@ -10,9 +11,9 @@ import { language } from './texts';
 import type { View } from './views';
 
 export interface Choice {
-  kind: Name['kind'] | 'page' | 'view' | 'trace' | 'search';
+  kind: Name['kind'] | 'message' | 'exception' | 'page' | 'view' | 'trace' | 'search';
   name: string;
-  /** What it belongs to, or its help text. */
+  /** What it belongs to, or its help text. For a message: its service, count and last time. */
   about: string;
   /** The path of the page that opens. */
   page: string;
@@ -22,7 +23,11 @@ export interface Choice {
 /** The page of each signal. */
 const PAGES: Record<string, string> = { spans: '/traces', logs: '/logs', metrics: '/metrics' };
 
-export function choices(typed: string, names: Name[], views: View[]): Choice[] {
+/** Messages follow this many other choices, so that a long list of names does not push them out of sight. */
+const BEFORE_MESSAGES = 5;
+const MESSAGES_MAX = 5;
+
+export function choices(typed: string, names: Name[], messages: Message[], views: View[]): Choice[] {
   const trace = traceIdIn(typed);
   if (trace)
     return [
@@ -37,14 +42,33 @@ export function choices(typed: string, names: Name[], views: View[]): Choice[] {
     ofPages(typed).filter((page) => !isNamed(page, typed)),
     ofPages(typed).filter((page) => isNamed(page, typed)),
   ];
-  return [
+  const named = [
     ...whole,
     ...found(names.filter((name) => !name.has_typo)),
     ...begun,
     ...ofViews(typed, views),
     ...found(names.filter((name) => name.has_typo)),
-    search(typed),
   ];
+  if (isQuery(typed)) return [search(typed), ...named];
+  const best = messages.slice(0, MESSAGES_MAX);
+  return [
+    ...named.slice(0, BEFORE_MESSAGES),
+    ...best.filter((message) => message.has_all_words).map(ofMessage),
+    ...named.slice(BEFORE_MESSAGES),
+    search(typed),
+    // Enter must not open a message that has only some of the words.
+    ...best.filter((message) => !message.has_all_words).map(ofMessage),
+  ];
+}
+
+function ofMessage(message: Message): Choice {
+  return {
+    kind: message.exception_id ? 'exception' : 'message',
+    name: patternText(message.text),
+    about: messageFacts(message),
+    page: messagePage(message),
+    address: messageHref(message),
+  };
 }
 
 const isNamed = (choice: Choice, typed: string) => choice.name.toLowerCase() === typed.toLowerCase();
@@ -90,6 +114,6 @@ function search(typed: string): Choice {
     name: typed,
     about: '',
     page: '/logs',
-    address: href('/logs', { ...carried(), q: phrase(typed) }),
+    address: href('/logs', { ...carried(), q: isQuery(typed) ? typed : phrase(typed) }),
   };
 }

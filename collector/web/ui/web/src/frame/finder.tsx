@@ -1,7 +1,8 @@
-// The field that finds anything with a name, from every page: Ctrl K, or a click in the rail.
+// The field that finds anything with a name, and messages by their words, from every page: Ctrl K, or a click in the rail.
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { pages } from '../pages';
 import { useNames, type Names } from '../lib/names';
+import { isQuery } from '../lib/query-syntax';
 import { ErrorNotice } from '../components/error-notice';
 import { choices, type Choice } from './choices';
 import { nameOf, showsFinder } from './keys';
@@ -12,8 +13,8 @@ import { views } from './views';
 
 const text = texts({
   en: {
-    title: 'Find by name',
-    hint: 'Service, operation, metric, topic, field, value, trace ID',
+    title: 'Find a name or a message',
+    hint: 'Service, metric, topic, field, trace ID, or words of a message',
     results: 'Results',
     move: 'select',
     open: 'open',
@@ -29,6 +30,8 @@ const text = texts({
       namespace: 'Namespace',
       field: 'Field',
       value: 'Value',
+      message: 'Message',
+      exception: 'Exception',
       page: 'Page',
       view: 'Saved view',
       trace: 'Trace',
@@ -41,18 +44,18 @@ const text = texts({
       memory: 'There is not enough memory to index all names.',
       missing: 'Some names may be missing: another collector is unreachable or lagging.',
       unreachable: 'Some names are missing: data could not be fetched from remote storage.',
-      limit: 'The oldest names are missing: the name index is full.',
+      limit: 'The oldest names or messages are missing: the index is full.',
       bridge: 'No response from',
     },
   },
   ko: {
-    title: '이름으로 찾기',
-    hint: '서비스, 오퍼레이션, 메트릭, 토픽, 필드, 값, 트레이스 ID',
+    title: '이름이나 메시지 찾기',
+    hint: '서비스, 메트릭, 토픽, 필드, 트레이스 ID, 메시지 내용',
     results: '결과',
     move: '선택',
     open: '열기',
     close: '닫기',
-    none: '일치하는 이름이 없습니다.',
+    none: '일치하는 결과가 없습니다.',
     typo: '정확히 일치하는 이름이 없어 비슷한 이름을 표시합니다.',
     count: (count: number) => `결과 ${count}개`,
     kinds: {
@@ -63,6 +66,8 @@ const text = texts({
       namespace: '네임스페이스',
       field: '필드',
       value: '값',
+      message: '메시지',
+      exception: '예외',
       page: '페이지',
       view: '저장된 보기',
       trace: '트레이스',
@@ -75,7 +80,7 @@ const text = texts({
       memory: '메모리가 부족해 모든 이름을 인덱싱하지 못했습니다.',
       missing: '다른 컬렉터가 응답하지 않거나 동기화 중이어서 일부 이름이 누락되었을 수 있습니다.',
       unreachable: '원격 저장소에서 일부 데이터를 가져오지 못해 일부 이름이 누락되었습니다.',
-      limit: '인덱스 한도를 넘어 오래된 이름이 누락되었습니다.',
+      limit: '인덱스 한도를 넘어 오래된 이름이나 메시지가 누락되었습니다.',
       bridge: '응답 없음:',
     },
   },
@@ -94,7 +99,8 @@ export function Finder() {
   const typed = input.trim();
   const names = useNames({ q: typed, limit: typed ? FOUND : SUGGESTED });
   const saved = useLoad('views', views);
-  const list = choices(typed, (!names.error && names.value?.names) || [], saved.value ?? []);
+  const response = names.error ? undefined : names.value;
+  const list = choices(typed, response?.names ?? [], response?.messages ?? [], saved.value ?? []);
   const at = Math.min(selected, list.length - 1);
   const close = () => {
     showsFinder.value = false;
@@ -184,7 +190,7 @@ export function Finder() {
             }}
           >
             <small>{text().kinds[choice.kind]}</small>
-            <span>
+            <span class={choice.kind === 'message' || choice.kind === 'exception' ? 'said' : undefined}>
               {choice.kind === 'value' && `${choice.about} = `}
               <b>
                 <Marked name={choice.name} typed={typed} />
@@ -198,9 +204,7 @@ export function Finder() {
       {names.error && <ErrorNotice error={names.error} again={names.again} />}
       <footer>
         <span role="status">
-          {note(list, typed, names.error ? undefined : names.value) || (
-            <span class="unseen">{text().count(list.length)}</span>
-          )}
+          {note(list, typed, response) || <span class="unseen">{text().count(list.length)}</span>}
         </span>
         <kbd>↑ ↓ {text().move}</kbd>
         <kbd>Enter {text().open}</kbd>
@@ -216,7 +220,7 @@ function note(list: Choice[], typed: string, response: Names | undefined): strin
   if (response.cut_short === 'bridge') return `${text().missing.bridge} ${response.missing_bridges.join(', ')}`;
   if (response.cut_short) return text().missing[response.cut_short];
   if (response.names[0]?.has_typo) return text().typo;
-  return list.length === (typed ? 1 : 0) ? text().none : '';
+  return list.length === (typed ? 1 : 0) && !isQuery(typed) ? text().none : '';
 }
 
 /** A name with the typed words marked where they stand in it unchanged. */

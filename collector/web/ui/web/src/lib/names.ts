@@ -1,18 +1,30 @@
-// The collector's index of names: services, operations, metrics, topics, cache namespaces, fields and their values.
+// The collector's index of names: services, operations, metrics, topics, cache namespaces, fields and their values. It also finds
+// log patterns and exception groups by roughly what they say.
 import { useEffect } from 'preact/hooks';
 import { get, type Schemas } from '../api/client';
+import { count } from '../frame/figures';
 import { useLoad, type Loaded } from '../frame/load';
+import { toMoments } from '../frame/range';
+import { href } from '../frame/router';
+import { plural, texts } from '../frame/texts';
+import { dateTime } from '../frame/time';
 
 export type Names = Schemas['Names'];
 export type Name = Names['names'][number];
+export type Message = Names['messages'][number];
 
 export type NamesQuery = {
   q: string;
-  kind?: Name['kind'];
+  kind?: Name['kind'] | 'message';
   signal?: 'logs' | 'spans' | 'metrics';
   parent?: string;
   limit: number;
 };
+
+const text = texts({
+  en: { facts: (times: string, last: string) => `${plural(times, 'time')}, last at ${last}` },
+  ko: { facts: (times: string, last: string) => `${times}건, 마지막 발생 ${last}` },
+});
 
 /** The server takes 256 bytes, and a Korean syllable has three. */
 const TYPED_BYTES_MAX = 256;
@@ -39,4 +51,19 @@ export function useNames(query: NamesQuery | null): Loaded<Names> {
 export function closest(names: Name[]): Name[] {
   const exact = names.filter((name) => !name.has_typo);
   return exact.length > 0 ? exact : names;
+}
+
+export function messagePage({ query }: Message): string {
+  return query.signal === 'spans' ? '/traces' : '/logs';
+}
+
+/** The address of a message's records. Its range has all that were counted. */
+export function messageHref(message: Message): string {
+  const period = toMoments(Date.parse(message.start), Date.parse(message.end));
+  return href(messagePage(message), { ...period, q: message.query.q });
+}
+
+/** The service of a message, its count and its last time. */
+export function messageFacts(message: Message): string {
+  return `${message.service} · ${text().facts(count(message.count), dateTime(Date.parse(message.last_seen)))}`;
 }

@@ -161,6 +161,16 @@ export function phrase(text: string): string {
     : `"${plain.replace(/["\\]/g, '\\$&')}"`;
 }
 
+/** Whether a text is written as a query. `level:error` is, and so is `"disk full"`; the pasted line `error: disk full` is not. */
+export function isQuery(text: string): boolean {
+  const found = tokens(text);
+  const isCondition = (token: Token, index: number) => {
+    const sign = found[index + 1];
+    return token.kind === 'field' && sign !== undefined && !/^:(?:\s|$)/.test(text.slice(sign.start));
+  };
+  return found.some(isCondition) || /^".+"$|\S (?:AND|OR) \S|^NOT \S|\| *(?:stats|top|patterns)\b/.test(text);
+}
+
 /** Splits a query into its filter and its pipes. */
 export function pipes(text: string): { query: string; pipes: string } {
   const found = tokens(text).find((token) => token.kind === 'operator' && text.slice(token.start, token.end) === '|');
