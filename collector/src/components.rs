@@ -7,7 +7,7 @@ use crate::config::ForwardSettings;
 use crate::error::CollectorError;
 use alerts::{AlertReceivers, RuleRegistry, RulesResources, RulesRunner, RulesSettings, Runners};
 use api::NameIndexes;
-use api::{Api, ApiState, ViewStore};
+use api::{Api, ApiState, IngestionRuleStore, ViewStore};
 use api_core::state::SignalStore;
 use api_core::state::{MetricStores, QueryState};
 use basics::{Clock, Disk, DiskFloor, MemoryBudget, TenantName};
@@ -99,6 +99,7 @@ pub(crate) struct Components {
     pub(crate) alert_receivers: AlertReceivers,
     pub(crate) book: Arc<RuleRegistry>,
     pub(crate) views: Arc<ViewStore>,
+    pub(crate) ingestion_rules: Arc<IngestionRuleStore>,
     pub(crate) dashboards: Arc<DashboardStore>,
     /// What answers lack of other collectors.
     pub(crate) missing: Arc<engine::MissingData>,
@@ -184,11 +185,12 @@ pub fn sql_views(
     Ok(Some(statements.join("\n")))
 }
 
-/// Verifies the files of alerting, dashboards and saved views. Gives the name of each, and its number of entries or its damage.
+/// Verifies the files of alerting, dashboards, saved views and ingestion rules. Gives the name of each, and its number of entries or its damage.
 pub fn check_alerting_files(disk: &dyn Disk, data_dir: &Path) -> Vec<(&'static str, Result<usize, ReadError>)> {
     let mut files = RuleRegistry::check(disk, data_dir);
     files.push(DashboardStore::check(disk, data_dir));
     files.push(ViewStore::check(disk, data_dir));
+    files.push(IngestionRuleStore::check(disk, data_dir));
     files
 }
 
@@ -275,6 +277,8 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
         }
     }
     let views = Arc::new(ViewStore::open(disk.clone(), &settings.data_dir));
+    let active_rules = admission.active_rules().clone();
+    let ingestion_rules = Arc::new(IngestionRuleStore::open(disk.clone(), &settings.data_dir, active_rules));
     let dashboards = Arc::new(DashboardStore::open(disk.clone(), &settings.data_dir));
     let shared_results = Arc::new(SharedResults::new(clock.clone(), &budget));
     let metric_source = MetricBackupSource {
@@ -326,6 +330,7 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
         rules: book.clone(),
         alert_receivers: alert_receivers.clone(),
         views: views.clone(),
+        ingestion_rules: ingestion_rules.clone(),
         dashboards: dashboards.clone(),
         shared_results,
         external_url: external_url.into(),
@@ -357,6 +362,7 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
         alert_receivers,
         book,
         views,
+        ingestion_rules,
         dashboards,
         missing,
         publisher,

@@ -182,6 +182,7 @@ impl PreparedCollector {
             let rules = components.metrics.ingest.active_rules().clone();
             watch.spawn("ingestion rules", file.watch(rules, watch_shutdown.clone()));
         }
+        watch.spawn("saved ingestion rules", components.ingestion_rules.clone().follow(watch_shutdown.clone()));
         if let Some(folder) = dashboard_folder {
             let store = components.dashboards.clone();
             watch.spawn("dashboards", crate::provisioned_dashboards::watch(folder, store, watch_shutdown.clone()));

@@ -100,8 +100,8 @@ pub(crate) fn connect(
         return;
     };
     let token = token(context);
-    let saved_pages = [components.views.entries(), components.dashboards.entries()];
-    let files = components.book.entries().into_iter().chain(saved_pages).map(|local| {
+    let others = [components.views.entries(), components.dashboards.entries(), components.ingestion_rules.entries()];
+    let files = components.book.entries().into_iter().chain(others).map(|local| {
         let document = match &storage {
             Storage::Bucket(bucket) => {
                 Document::Bucket(replication::shared::Document::new(bucket.clone(), local.name(), clock.clone()).into())

@@ -1,5 +1,7 @@
 //! Ingestion rules in a running collector: every way in, reloads, sampling, and the routes that try rules and rank sizes.
 
+mod saved;
+
 use crate::endings::{balanced, balanced_spans, start_ready, stopped_cleanly};
 use crate::ways_in::{found, now, replace, syslog_addresses};
 use serde_json::{Value, json};

@@ -44,6 +44,7 @@ fn every_operation_needs_the_scope_of_its_data() {
             _ if path == "/api/v1/metrics/delete" || path.contains("/admin/") => Access::Needs(Scope::Admin),
             "/api/v1/dashboards/show" | "/api/v1/dashboards/export" => Access::Needs(Scope::Query),
             _ if is_under(&["/api/v1/dashboards/"]) => Access::Needs(Scope::Edit),
+            _ if is_under(&["/api/v1/ingest/rules/saved/"]) => Access::Needs(Scope::Admin),
             "/api/v1/marks" => Access::Needs(Scope::Ingest),
             // It saves nothing.
             "/api/v1/rules/saved/preview" => Access::Needs(Scope::Query),

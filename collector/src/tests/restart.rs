@@ -69,6 +69,7 @@ async fn a_stopped_collector_finds_everything_again_as_it_was() {
     assert_eq!(everything(&collector).await, before, "times, sequences, streams and values");
     // The write-ahead log does not say by which protocol a request came.
     account["received_by_protocol"] = serde_json::json!({});
+    account["since_startup"] = serde_json::json!({ "received": 0, "stored": 0, "rejected": 0, "dropped": 0 });
     assert_eq!(collector.account().await, account, "rejected records stay rejected");
     send(&collector, vec![record("afterwards")]).await;
     let collector = Harness::open(collector.stop());

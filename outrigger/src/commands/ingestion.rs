@@ -126,7 +126,9 @@ async fn show_rules(connection: &ConnectionArgs, output: JsonArgs) -> Result<(),
     if output.json {
         print(&json!({ "rules": effects, "error": page.rules_error }), true, |_| String::new())?;
     } else if effects.is_empty() {
-        note("no rule applies to what this collector has received; name a file of rules in collector.ingestion_rules");
+        note(
+            "no rule applies to what this collector has received; save one on the Ingestion page, or set collector.ingestion_rules",
+        );
     } else {
         crate::terminal::print(&effects_text(&effects))?;
     }

@@ -179,6 +179,25 @@ fn a_request_that_two_collectors_write_at_the_same_time_is_found_once() {
 
 #[test]
 #[ignore = "suite clickhouse"]
+fn an_ingestion_rule_that_one_collector_saves_applies_on_the_other() {
+    let fleet = Fleet::for_one_server();
+    let [a, b] = ["a", "b"].map(|name| fleet.start(name));
+    let has_rule = || ask(&b, "/api/v1/ingest").to_string().contains(r#""name":"noise""#);
+    send_logs(&b, &["heartbeat"]);
+    let rules = json!({ "rules": "rules: [{ name: noise, query: heartbeat, steps: [drop] }]" });
+    let id = post(&a, "/api/v1/ingest/rules/saved/add", &rules)["id"].take();
+    eventually(&b, "put the rule into effect", has_rule);
+    send_logs(&b, &["heartbeat", "paid"]);
+    finds(&a, "paid", 1);
+    assert_eq!(count(&a, "heartbeat"), 1);
+    post(&a, "/api/v1/ingest/rules/saved/remove", &json!({ "id": id }));
+    eventually(&b, "dropped the rule", || !has_rule());
+    stopped_cleanly(a);
+    stopped_cleanly(b);
+}
+
+#[test]
+#[ignore = "suite clickhouse"]
 fn a_killed_collector_is_named_as_missing_and_a_stopped_one_is_not() {
     let fleet = Fleet::for_one_server();
     let [a, killed, stopped] = ["a", "killed", "stopped"].map(|name| fleet.start(name));

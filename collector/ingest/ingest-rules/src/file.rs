@@ -72,7 +72,7 @@ impl Reader<'_> {
         }
         let mut tenants = Vec::new();
         for tenant in node.get("tenants").map(one_or_more).unwrap_or_default() {
-            tenants.push(tenant.text()?.parse::<TenantName>().map_err(|error| tenant.error(error.to_string()))?);
+            tenants.push(tenant_name(tenant)?);
         }
         let query = required(node, "query")?;
         self.admit_regexes(query, query.text()?)?;
@@ -181,6 +181,14 @@ fn rule_nodes(text: &str) -> Result<Vec<Node>, LocatedError> {
         Some(excess) => Err(excess.error(format!("a file may have at most {RULES_MAX} rules"))),
         None => Ok(nodes.to_vec()),
     }
+}
+
+fn tenant_name(node: &Node) -> Result<TenantName, LocatedError> {
+    let own = TenantName::self_tenant();
+    if node.text()? == own.as_str() {
+        return Ok(own);
+    }
+    node.text()?.parse::<TenantName>().map_err(|error| node.error(error.to_string()))
 }
 
 fn signals(rule: &Node) -> Result<Vec<Signal>, LocatedError> {

@@ -37,8 +37,17 @@ pub const RETENTION_FILE: &str = "retention";
 const EXPIRY_CLOCK_FILE: &str = "expiry-clock";
 const TENANTS_FILE: &str = "tenants";
 /// What people have saved through the API, which owns these files.
-const API_FILES: [&str; 8] =
-    ["views", "dashboards", "silences", "saved-rules", "slos", "incidents", "incident-history", "exception-states"];
+const API_FILES: [&str; 9] = [
+    "views",
+    "dashboards",
+    "silences",
+    "saved-rules",
+    "slos",
+    "incidents",
+    "incident-history",
+    "exception-states",
+    "ingestion-rules",
+];
 /// The name of a backup in progress.
 const UNFINISHED: &str = "unfinished";
 

@@ -155,6 +155,19 @@ pub struct AccountView {
     pub by_rule: RuleCounts,
     /// The records that were received since the process started, by the way they came.
     pub by_protocol: BTreeMap<Protocol, u64>,
+    /// The part of the equation that earlier runs received.
+    pub earlier: EarlierRecords,
+}
+
+/// Records that were found in the store or in the write-ahead log at the start.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct EarlierRecords {
+    /// All of them.
+    pub received: u64,
+    /// Those that were reported to their sender as rejected.
+    pub rejected: u64,
+    /// Those that rules dropped.
+    pub dropped: u64,
 }
 
 /// What the operator's rules did, by their names.
@@ -185,6 +198,10 @@ impl AccountView {
         }
         if let Some(protocol) = sums.protocol {
             *self.by_protocol.entry(protocol).or_default() += u64::from(received);
+        } else {
+            self.earlier.received += u64::from(received);
+            self.earlier.rejected += sums.rejected.values().sum::<u64>();
+            self.earlier.dropped += sums.dropped;
         }
         self.received += u64::from(received);
         self.in_flight += u64::from(received).saturating_sub(sums.rejected.values().sum::<u64>() + sums.dropped);
@@ -244,6 +261,7 @@ impl Ledger {
         let account = accounts.entry((tenant, signal)).or_default();
         account.received += stored;
         account.stored += stored;
+        account.earlier.received += stored;
     }
 
     /// Counts an acknowledged request: its rejected and dropped records, and the rest as in flight.

@@ -61,7 +61,7 @@ pub use backup::{
 pub use collector_id::{open_collector_id, read_collector_id, write_collector_id};
 pub use entry::{EntryError, IngestEntry, OmittedRecords, SeriesNote, entry_kind};
 pub use error::IngestError;
-pub use ledger::{AccountView, DropReason, Ledger, Protocol, RefusalCounts, RefuseReason, RuleCounts};
+pub use ledger::{AccountView, DropReason, EarlierRecords, Ledger, Protocol, RefusalCounts, RefuseReason, RuleCounts};
 pub use log_consumer::LogConsumer;
 pub use log_reader::{LogReader, ReadRequests, SentRequest};
 pub use log_view::LogView;

@@ -122,6 +122,18 @@ pub struct Account {
     #[serde(default)]
     pub received_by_protocol: BTreeMap<String, u64>,
     pub is_balanced: bool,
+    /// The equation without the records that earlier runs had received.
+    #[serde(default)]
+    pub since_startup: RecordTotals,
+}
+
+/// Records by what became of them. The others are in flight.
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct RecordTotals {
+    pub received: u64,
+    pub stored: u64,
+    pub rejected: u64,
+    pub dropped: u64,
 }
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]

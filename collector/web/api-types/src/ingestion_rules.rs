@@ -1,8 +1,9 @@
-//! The effect of ingestion rules, and what takes the most space.
+//! Saved ingestion rules, the effect of rules, and what takes the most space.
 
 use crate::completeness::Completeness;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use service::json::Time;
 
 /// What one rule did, or would do.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
@@ -30,10 +31,47 @@ pub struct RulesPreview {
     pub tried: u64,
     /// What each rule did to that sample.
     pub rules: Vec<RuleEffect>,
+    /// What the rules would drop of each signal that they apply to.
+    pub shares: Vec<DroppedShare>,
     /// Some records of the sample. Different outcomes take turns.
     pub examples: Vec<RuleExample>,
     #[serde(flatten)]
     pub cut_short: Completeness,
+}
+
+/// How many of a tenant's records some rules would drop.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct DroppedShare {
+    /// `logs` or `spans`.
+    pub signal: String,
+    /// All stored records in the range.
+    pub stored: u64,
+    /// Those of them that the rules would drop, estimated from the sample.
+    pub dropped: u64,
+}
+
+/// The ingestion rules that a tenant has saved.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct SavedIngestionRules {
+    /// The caller's tenant, which is the only one that they apply to.
+    pub tenant: String,
+    /// Whether the caller has the scope `admin`, which changes need.
+    pub may_change: bool,
+    /// In the order in which they run, after the rules of the file.
+    pub saved: Vec<SavedRuleSet>,
+}
+
+/// Ingestion rules that were saved together.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct SavedRuleSet {
+    /// Stands for this version of the rules. It changes when they are replaced.
+    pub id: String,
+    pub names: Vec<String>,
+    /// Their text, as in a file of ingestion rules.
+    pub rules: String,
+    /// Who saved them; empty where callers have no credentials.
+    pub by: String,
+    pub saved_at: Time,
 }
 
 /// One record before and after the rules.
@@ -81,6 +119,6 @@ pub struct UsageRow {
     pub bytes: u64,
     /// The search that finds them.
     pub query: String,
-    /// A file of ingestion rules that keeps a tenth of them.
+    /// A file of ingestion rules that keeps a tenth of them, in this tenant only.
     pub rule: String,
 }

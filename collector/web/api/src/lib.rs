@@ -31,6 +31,7 @@ mod traces;
 
 pub use bridges::{Bridges, BridgesOfKind, RemoteBridge};
 pub use collectors::KnownCollectors;
+pub use ingestion::saved_rules::store::IngestionRuleStore;
 pub use names::NameIndexes;
 pub use routes::{Api, ApiState, document, operations};
 pub use saved_views::store::ViewStore;

@@ -111,3 +111,10 @@ pub(crate) const OBJECTS_DEFAULT: usize = 100;
 pub(crate) const OBJECTS_MAX: usize = 1_000;
 /// The service of a pod or a host is taken from the records of at most this much of the end of a range.
 pub(crate) const PLACEMENT_TIME: Duration = Duration::from_secs(3_600);
+
+/// Longest text of ingestion rules that are saved together. A longer one is refused.
+pub(crate) const SAVED_RULE_SET_BYTES_MAX: usize = 8 * 1024;
+/// Most ingestion rules that a tenant may save.
+pub(crate) const SAVED_INGESTION_RULES_MAX: usize = 50;
+/// Largest file of saved ingestion rules, which all tenants share.
+pub(crate) const SAVED_INGESTION_RULES_BYTES_MAX: u64 = 4 * 1024 * 1024;

@@ -5,6 +5,7 @@
 //! Start at [`query_tables`] and [`stateful_table`].
 
 use crate::collectors::{self, KnownCollectors};
+use crate::ingestion::saved_rules::store::IngestionRuleStore;
 use crate::names::{self, NameIndexes};
 use crate::saved_views::store::ViewStore;
 use crate::{
@@ -48,6 +49,8 @@ pub struct ApiState {
     pub alert_receivers: AlertReceivers,
     /// The saved views.
     pub views: Arc<ViewStore>,
+    /// The ingestion rules that tenants have saved.
+    pub ingestion_rules: Arc<IngestionRuleStore>,
     /// The saved and the provisioned dashboards.
     pub dashboards: Arc<DashboardStore>,
     /// The responses that the tabs of a dashboard share.
@@ -80,6 +83,7 @@ substates! {
     rules: Arc<RuleRegistry>,
     alert_receivers: AlertReceivers,
     views: Arc<ViewStore>,
+    ingestion_rules: Arc<IngestionRuleStore>,
     dashboards: Arc<DashboardStore>,
     names: Arc<NameIndexes>,
     incident: Option<Arc<IncidentFile>>,
@@ -203,6 +207,7 @@ fn stateful_table() -> Routes<ApiState> {
     incident_history::declare(&mut routes);
     incidents::declare(&mut routes);
     saved_views::declare(&mut routes);
+    ingestion::saved_rules::declare(&mut routes);
     dashboard_api::declare(&mut routes);
     backup::declare(&mut routes);
     expiry::declare(&mut routes);

@@ -66,12 +66,12 @@ pub(crate) struct MaskOutcome {
 impl Ingest {
     /// The rules that apply to a tenant's requests, if any do.
     pub(crate) fn rules(&self, tenant: TenantId) -> Option<TenantRules<'_>> {
-        let mut rules = self.settings.rules.matching(&|rule| Telemetry::from(rule.signal) == self.signal());
-        if rules.is_empty() && self.settings.mask.is_none() {
+        if self.settings.rules.is_empty() && self.settings.mask.is_none() {
             return None;
         }
         let name = self.tenants().name_for(tenant);
-        rules.retain(|rule| name.as_ref().map_or(rule.tenants.is_empty(), |name| rule.applies_to(name)));
+        let mut rules = self.settings.rules.for_tenant(name.as_ref());
+        rules.retain(|rule| Telemetry::from(rule.signal) == self.signal());
         let mut masks: Vec<_> = self.settings.mask.iter().flat_map(|settings| &settings.masks).collect();
         masks.retain(|mask| mask.tenants.is_empty() || name.as_ref().is_some_and(|name| mask.tenants.contains(name)));
         let has_any = !masks.is_empty() || !rules.is_empty();

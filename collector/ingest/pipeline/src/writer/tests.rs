@@ -61,7 +61,9 @@ fn a_restart_finds_the_same_records_with_the_same_sequences() {
     assert_eq!(shop.stored(), []);
     assert_eq!(shop.replay(), ReplayReport { entries: 6, records: 7, dropped: 0, damages: 0 });
     assert_eq!(shop.stored(), stored);
-    let account = crate::AccountView { by_protocol: Default::default(), ..account };
+    let earlier =
+        crate::EarlierRecords { received: account.received, rejected: account.rejected.values().sum(), dropped: 0 };
+    let account = crate::AccountView { by_protocol: Default::default(), earlier, ..account };
     assert_eq!(shop.account(), account, "rejected records stay rejected and are counted again");
     assert_eq!(
         shop.log.replay_progress(),

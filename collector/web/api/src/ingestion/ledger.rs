@@ -7,17 +7,20 @@ use api_core::access::Access;
 use api_core::query::QueryContext;
 use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes, SignalStore};
-use api_types::ingestion::{Account, IngestPage, PartsState, RefusedCount, Replay, Retention, SignalStorage, WalState};
+use api_types::ingestion::{
+    Account, IngestPage, PartsState, RecordTotals, RefusedCount, Replay, Retention, SignalStorage, WalState,
+};
 use api_types::ingestion_rules::RuleEffect;
 use axum::extract::State;
 use basics::{TenantId, TenantName};
-use ingest_rules::ActiveRules;
+use ingest_rules::Rule;
 use pipeline::{AccountView, LogView, ReplayProgress};
 use record_store::{DaysLeft, PartStats, RecordStore, RetentionRule, RetentionRules};
 use service::ApiError;
 use service::Scope;
 use service::config::ConfigDuration;
 use service::openapi::Operation;
+use std::sync::Arc;
 
 pub(crate) fn declare(routes: &mut Routes) {
     let operation =
@@ -46,9 +49,11 @@ fn page(ctx: &QueryContext<'_>, tenant: TenantName, sees_all: bool) -> Result<Bu
         if let Some(ingest) = ingests.clone().find(|ingest| ingest.signal() == signal) {
             ingest.list_idle_rules(tenant, &mut view);
         }
-        let name = state.ingest.tenants().name_for(tenant).map_or_else(|| tenant.to_string(), |name| name.to_string());
-        let mut account = account(name, signal.name(), view);
-        account.rules = in_effect(account.rules, state.ingest.active_rules());
+        let name = state.ingest.tenants().name_for(tenant);
+        let rules = state.ingest.active_rules().for_tenant(name.as_ref());
+        let mut account =
+            account(name.map_or_else(|| tenant.to_string(), |name| name.to_string()), signal.name(), view);
+        account.rules = in_effect(account.rules, &rules);
         accounts.push(account);
     }
     let ReplayProgress { is_replaying, replayed_entries, entries } = state.ingest.log().replay_progress();
@@ -80,9 +85,8 @@ fn page(ctx: &QueryContext<'_>, tenant: TenantName, sees_all: bool) -> Result<Bu
     })
 }
 
-/// Leaves out the ingestion rules that a reload has removed, and puts the others in the order in which they run.
-fn in_effect(mut effects: Vec<RuleEffect>, active: &ActiveRules) -> Vec<RuleEffect> {
-    let rules = active.matching(&|_| true);
+/// Leaves out the ingestion rules that were removed, and puts the others in the order in which they run.
+fn in_effect(mut effects: Vec<RuleEffect>, rules: &[Arc<Rule>]) -> Vec<RuleEffect> {
     let position = |effect: &RuleEffect| rules.iter().position(|rule| *rule.name == effect.name);
     effects.retain(|effect| position(effect).is_some());
     effects.sort_by_cached_key(position);
@@ -150,6 +154,7 @@ fn parts_state(store: &RecordStore, left: Option<DaysLeft>) -> PartsState {
 
 fn account(tenant: String, signal: &'static str, view: AccountView) -> Account {
     let is_balanced = view.is_balanced();
+    let since_startup = since_startup(&view);
     let refused = view
         .refused
         .into_iter()
@@ -175,5 +180,18 @@ fn account(tenant: String, signal: &'static str, view: AccountView) -> Account {
         rules,
         received_by_protocol: view.by_protocol.into_iter().map(|(way, count)| (way.name().to_owned(), count)).collect(),
         is_balanced,
+        since_startup,
+    }
+}
+
+fn since_startup(view: &AccountView) -> RecordTotals {
+    let earlier = view.earlier;
+    let earlier_stored = earlier.received.saturating_sub(earlier.rejected + earlier.dropped);
+    RecordTotals {
+        received: view.received + view.maybe_duplicate - earlier.received,
+        // During a replay, some earlier records are still in flight.
+        stored: view.stored.saturating_sub(earlier_stored),
+        rejected: view.rejected.values().sum::<u64>() - earlier.rejected,
+        dropped: view.dropped.values().sum::<u64>() - earlier.dropped,
     }
 }

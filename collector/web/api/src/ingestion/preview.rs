@@ -7,13 +7,15 @@ use api_core::params::{FilterParams, is_json, number, text_or_number, with_allow
 use api_core::query::{QUERY_ERRORS, QueryContext, Selection};
 use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes};
-use api_types::ingestion_rules::{FieldChange, RuleEffect, RuleExample, RulesPreview};
+use api_types::ingestion_rules::{DroppedShare, FieldChange, RuleEffect, RuleExample, RulesPreview};
 use axum::extract::{Request, State};
 use basics::{ErrorClass, TenantName, Timestamp};
 use executor::scanning::Stop;
 use executor::{CutShort, QueryGuard, SampleRequest};
 use ingest_rules::limits::FILE_BYTES_MAX;
-use ingest_rules::{ApplyError, Context, ORIGINAL_KEY, Rule, RuleCount, ShownFields, parse_rules, shown_records};
+use ingest_rules::{
+    ApplyError, Context, ORIGINAL_KEY, Rule, RuleCount, RuleError, ShownFields, parse_rules, shown_records,
+};
 use model::{Filter, Record, Signal};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -72,6 +74,11 @@ pub(super) fn rule_effect(name: &str, signal: &str, count: RuleCount) -> RuleEff
     RuleEffect { name: name.to_owned(), signal: signal.to_owned(), matched, dropped, failed, problem }
 }
 
+/// Lists the errors of a text of rules, one on each line.
+pub(super) fn invalid_rules(errors: &[RuleError]) -> ApiError {
+    ApiError::parameter("rules", errors.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"))
+}
+
 async fn respond(
     State(state): State<QueryState>,
     access: Access,
@@ -92,14 +99,13 @@ fn preview(ctx: &QueryContext<'_>, params: &PreviewParams, tenant: &TenantName) 
     let Selection { present, range, .. } = ctx.select(&params.filter)?;
     let limit = number("limit", params.limit.as_deref(), 1..=PREVIEW_EXAMPLES_MAX, PREVIEW_EXAMPLES_DEFAULT)?;
     let rules = parse_rules(&params.rules, &|bytes| ctx.guard.may_continue() && ctx.hold_regex_bytes(bytes).is_ok());
-    let rules = rules.map_err(|errors| {
-        ApiError::parameter("rules", errors.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"))
-    })?;
+    let rules = rules.map_err(|errors| invalid_rules(&errors))?;
     let rules: Vec<Arc<Rule>> = rules.into_iter().filter(|rule| rule.applies_to(tenant)).map(Arc::new).collect();
     let mut examples = Examples { limit, kept: Vec::new() };
     let mut effects = Vec::new();
+    let mut shares = Vec::new();
     let mut matched = 0;
-    let mut tried = 0;
+    let mut tried: u64 = 0;
     let mut cut_short = None;
     for snapshot in ctx.state.snapshots(ctx.tenant) {
         let signal = snapshot.signal();
@@ -113,6 +119,7 @@ fn preview(ctx: &QueryContext<'_>, params: &PreviewParams, tenant: &TenantName) 
         let counts = vec![RuleCount::default(); rules.len()];
         let mut trial = Trial { signal, rules, counts, oldest: present.now.saturating_sub(retention) };
         let request = SampleRequest { filter: &filter, range, records_max: PREVIEW_RECORDS };
+        let tried_before = tried;
         let sample = executor::sample(&snapshot, request, ctx.guard, &mut |record, guard| {
             let example = trial.run(record, guard);
             guard.check()?;
@@ -121,13 +128,18 @@ fn preview(ctx: &QueryContext<'_>, params: &PreviewParams, tenant: &TenantName) 
             Ok(())
         })?;
         matched += sample.matched;
-        cut_short = cut_short.or(sample.cut_short);
+        let everything = SampleRequest { filter: &Filter::All, range, records_max: 1 };
+        let stored = executor::sample(&snapshot, everything, ctx.guard, &mut |_, _| Ok(()))?;
+        cut_short = cut_short.or(sample.cut_short).or(stored.cut_short);
+        let dropped_of_tried: u64 = trial.counts.iter().map(|count| count.dropped).sum();
+        let dropped = sample.matched.saturating_mul(dropped_of_tried).checked_div(tried - tried_before).unwrap_or(0);
+        shares.push(DroppedShare { signal: signal.name().to_owned(), stored: stored.matched, dropped });
         effects.extend(
             trial.rules.iter().zip(trial.counts).map(|(rule, count)| rule_effect(&rule.name, signal.name(), count)),
         );
     }
     let examples = examples.kept.into_iter().map(|(_, example)| example).collect();
-    ctx.json(&RulesPreview { matched, tried, rules: effects, examples, cut_short: ctx.lacks().with(cut_short) })
+    ctx.json(&RulesPreview { matched, tried, rules: effects, shares, examples, cut_short: ctx.lacks().with(cut_short) })
 }
 
 impl Trial {

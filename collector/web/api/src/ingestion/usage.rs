@@ -6,6 +6,7 @@ use api_core::query::{QUERY_ERRORS, QueryContext, Selection, add_query};
 use api_core::response::BufferedResponse;
 use api_core::state::Routes;
 use api_types::ingestion_rules::{StorageUsage, UsageRow};
+use basics::TenantName;
 use insights::UsageGroup;
 use model::{Present, Signal};
 use schemars::JsonSchema;
@@ -44,12 +45,15 @@ fn usage(ctx: &QueryContext<'_>, params: UsageParams) -> Result<BufferedResponse
     let limit = number("limit", params.limit.as_deref(), 1..=USAGE_ROWS_MAX, USAGE_ROWS_DEFAULT)?;
     let mut rows = Vec::new();
     let mut cut_short = None;
+    let tenant = ctx.tenant.and_then(|tenant| ctx.state.ingest.tenants().name_for(tenant));
+    // A tenant without a name has sent nothing, and gets no row.
+    let tenant = tenant.unwrap_or_else(TenantName::default_tenant);
     for snapshot in ctx.state.snapshots(ctx.tenant) {
         let signal = snapshot.signal();
         let filter = ctx.filter(&params.filter.q, Present { signal, ..present })?;
         let usage = insights::usage(&snapshot, &filter, range, ctx.guard)?;
         cut_short = cut_short.or(usage.cut_short);
-        rows.extend(usage.groups.into_iter().map(|group| row(signal, group)));
+        rows.extend(usage.groups.into_iter().map(|group| row(signal, group, &tenant)));
     }
     rows.sort_by_key(|row| Reverse(row.bytes));
     let (mut patterns, mut services): (Vec<_>, Vec<_>) = rows.into_iter().partition(|row| row.pattern.is_some());
@@ -59,13 +63,13 @@ fn usage(ctx: &QueryContext<'_>, params: UsageParams) -> Result<BufferedResponse
     ctx.json(&StorageUsage { bytes, services, patterns, cut_short: ctx.lacks().with(cut_short) })
 }
 
-fn row(signal: Signal, group: UsageGroup) -> UsageRow {
-    let rule = rule(signal, &group);
+fn row(signal: Signal, group: UsageGroup, tenant: &TenantName) -> UsageRow {
+    let rule = rule(signal, &group, tenant);
     let UsageGroup { service, pattern, records, bytes, query, .. } = group;
     UsageRow { signal: signal.name().to_owned(), service, pattern, records, bytes, query, rule }
 }
 
-fn rule(signal: Signal, group: &UsageGroup) -> String {
+fn rule(signal: Signal, group: &UsageGroup, tenant: &TenantName) -> String {
     let (signal, remark) = match signal {
         Signal::Logs => ("logs", ""),
         Signal::Spans => {
@@ -80,6 +84,7 @@ fn rule(signal: Signal, group: &UsageGroup) -> String {
     // Warnings and errors are all kept unless the rule says otherwise, so it would save nothing.
     let share = if group.is_mostly_problems { "{ share: 10%, problems: sample }" } else { "10%" };
     format!(
-        "rules:\n{remark}  - name: sample-{name}\n    signal: {signal}\n    query: '{query}'\n    steps:\n      - keep: {share}\n"
+        "rules:\n{remark}  - name: sample-{name}\n    tenants: ['{tenant}']\n    signal: {signal}\n    \
+         query: '{query}'\n    steps:\n      - keep: {share}\n"
     )
 }

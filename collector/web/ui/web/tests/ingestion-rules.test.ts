@@ -95,3 +95,38 @@ test('the largest pattern offers a rule, which is tried, edited and activated', 
   expect(await page.locator('.reload-error').innerText()).toContain('Line 4, column 5: unknown key "stepz"');
   expect(troubles).toEqual([]);
 });
+
+test('a draft is saved after its share is confirmed, is edited and deleted, and is not replaced without asking', async () => {
+  await sendLogs('pinger', ['ping', 'ping', 'pong']);
+  const stored = async () => (await getJson<{ records: unknown[] }>('/api/v1/logs/search?q=service=pinger')).records;
+  await expect.poll(stored, WAIT).toHaveLength(3);
+  const saved = async () => (await getJson<{ saved: { rules: string }[] }>('/api/v1/ingest/rules/saved')).saved;
+  const { page, troubles } = await open(browser, '/ui/ingest', { width: 400 });
+  await page.locator('.accounts').getByRole('columnheader', { name: 'Dropped' }).waitFor();
+  const editor = page.getByLabel('Draft rules in YAML');
+  const save = async (draft: string, question: RegExp) => {
+    await editor.fill(draft);
+    await editor.press('Control+Enter');
+    await page.getByRole('button', { name: 'Save…' }).dblclick();
+    await page.getByRole('alertdialog', { name: question }).waitFor();
+    await page.getByRole('button', { name: 'Save and apply' }).dblclick();
+    await page.getByText('pings is saved').waitFor();
+    expect(await saved()).toMatchObject([{ rules: draft }]);
+  };
+  const pings = 'rules: [{ name: pings, query: ping, steps: [drop] }]';
+  await save(pings, /tenant default\? In this range it would have dropped ≈ .*% of all logs \(2 of /);
+
+  await editor.fill('rules: # my work');
+  await page.locator('.saved-rules').getByRole('button', { name: 'Edit' }).click();
+  expect(await editor.inputValue()).toBe('rules: # my work');
+  await page.getByRole('button', { name: 'Replace draft' }).click();
+  await expect.poll(() => editor.inputValue()).toBe(pings);
+  await save(pings.replace('query: ping', 'query: pong'), /It replaces pings\..*\(1 of /);
+  expect(await accessibility(page)).toEqual([]);
+
+  await page.locator('.saved-rules').getByRole('button', { name: 'Delete' }).click();
+  await page.getByRole('button', { name: 'Delete rule' }).click();
+  await page.locator('.saved-rules').waitFor({ state: 'detached' });
+  expect(await saved()).toEqual([]);
+  expect(troubles).toEqual([]);
+});

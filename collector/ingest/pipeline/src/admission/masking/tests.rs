@@ -75,9 +75,11 @@ fn the_entry_has_neither_secrets_nor_left_out_records_and_the_ledger_adds_up_aft
     let mut shop = shop.crash();
     shop.replay();
     assert_eq!(shop.stored(), stored);
+    let earlier = shop.account().earlier;
+    assert_eq!(earlier.received, before.received);
     assert_eq!(
         shop.account(),
-        crate::AccountView { by_rule: RuleCounts::default(), by_protocol: Default::default(), ..before }
+        crate::AccountView { by_rule: RuleCounts::default(), by_protocol: Default::default(), earlier, ..before }
     );
     assert_eq!(deliver(&mut shop, Coding::Gzip, &body).receipt(), receipt);
     assert_eq!((shop.stored(), shop.account().retries), (stored, 1));

@@ -5,6 +5,20 @@ import { language } from '../frame/texts';
 const KOREAN: [english: string, korean: string][] = [
   // The runtime of a service
   ['give the name of a service', '서비스 이름을 지정하세요'],
+  // Saved ingestion rules
+  [
+    'at most {} bytes of rules can be saved at once; split them',
+    '한 번에 저장할 수 있는 규칙은 최대 {}바이트입니다. 나누어 저장하세요',
+  ],
+  [
+    'a saved rule applies only to the tenant {}; remove {} from `tenants`',
+    '저장된 규칙은 {} 테넌트에만 적용됩니다. `tenants`에서 {} 항목을 빼세요',
+  ],
+  ['there is no rule to save', '저장할 규칙이 없습니다'],
+  [
+    'these rules were changed or deleted in the meantime; look at the saved rules again',
+    '그사이 규칙이 변경되었거나 삭제되었습니다. 저장된 규칙을 다시 확인하세요',
+  ],
   // A comparison
   [
     'nothing is selected; specify a query, a start or an end for the selection',

@@ -5,6 +5,8 @@ import { noteMissing } from '../../api/missing';
 import { rangeParams, type Range } from '../../frame/range';
 
 export type Preview = Schemas['RulesPreview'];
+export type SavedRules = Schemas['SavedIngestionRules'];
+export type RuleSet = Schemas['SavedRuleSet'];
 
 export function storageUsage(range: Range, signal: AbortSignal) {
   return get('/api/v1/ingest/usage', rangeParams(range), signal, UNLIMITED);
@@ -16,4 +18,19 @@ export async function previewRules(draft: string, period: Params, signal: AbortS
   const preview = (await readJson(response)) as Preview;
   noteMissing(preview);
   return preview;
+}
+
+const SAVED = '/api/v1/ingest/rules/saved';
+
+export function savedRules(signal: AbortSignal): Promise<SavedRules> {
+  return get(SAVED, {}, signal, UNLIMITED);
+}
+
+/** Puts rules into effect. `replaces` is the id of the saved rules whose place they take. */
+export async function saveRules(rules: string, replaces: string | null): Promise<RuleSet> {
+  return (await readJson(await post(`${SAVED}/add`, { rules, replaces }, undefined, UNLIMITED))) as RuleSet;
+}
+
+export async function removeRules(id: string): Promise<void> {
+  await post(`${SAVED}/remove`, { id }, undefined, UNLIMITED);
 }

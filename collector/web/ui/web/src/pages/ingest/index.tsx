@@ -20,9 +20,11 @@ import { PartialNotice, ErrorNotice } from '../../components/error-notice';
 import { colourOf } from '../../lib/services';
 import { tableOfSpans } from '../../lib/spans';
 import { TimePicker } from '../../components/time-picker';
+import { savedRules } from './calls';
 import { CollectorTable } from './collectors';
-import { DraftEditor, useDraft } from './draft';
+import { DraftEditor, useDraft, type Offer } from './draft';
 import { ActiveRules, ReloadError } from './rule-effects';
+import { SavedList } from './saved';
 import { Targets } from './targets';
 import { Usage, useUsage } from './usage';
 import './ingest.css';
@@ -208,11 +210,11 @@ function Accounts({ accounts }: { accounts: Account[] }) {
             <th scope="row">{text().signals[account.signal] ?? account.signal}</th>
             <td>{account.tenant}</td>
             <td>
-              <b>{count(account.received)}</b>
+              <b>{count(account.since_startup.received)}</b>
             </td>
-            <td>{count(account.stored)}</td>
-            <td>{count(total(account.rejected))}</td>
-            <td class={lostOf(account) ? 'bad' : undefined}>{count(total(account.dropped))}</td>
+            <td>{count(account.since_startup.stored)}</td>
+            <td>{count(account.since_startup.rejected)}</td>
+            <td class={lostOf(account) ? 'bad' : undefined}>{count(account.since_startup.dropped)}</td>
             <td>{count(account.in_flight)}</td>
             <td>{count(account.retries)}</td>
           </tr>
@@ -262,10 +264,11 @@ function Advice() {
   );
 }
 
-/** The ranking offers rules to the editor below it. */
+/** The ranking and the list of saved rules offer rules to the editor below them. */
 function UsageAndDraft() {
   const usage = useUsage();
   const draft = useDraft();
+  const saved = useLoad(`saved rules ${now.value}`, savedRules);
   const section = useRef<HTMLElement>(null);
   // A link with a draft leads to its result once the layout is settled, unless the reader has scrolled in the meantime.
   const isLinked = useRef(draft.tried !== '');
@@ -275,15 +278,16 @@ function UsageAndDraft() {
     if (isLinked.current && scrollY === 0) section.current?.scrollIntoView();
     isLinked.current = false;
   }, [isSettled]);
-  const tryRule = (rule: string) => {
-    draft.run(rule);
+  const offer = (offered: Offer) => {
+    draft.offer(offered);
     section.current?.focus({ preventScroll: true });
     section.current?.scrollIntoView();
   };
   return (
     <>
-      <Usage usage={usage} tryRule={tryRule} />
-      <DraftEditor draft={draft} section={section} />
+      <Usage usage={usage} tryRule={(rules) => offer({ rules, replaces: null })} />
+      <SavedList saved={saved} edit={({ rules, id }) => offer({ rules, replaces: id })} />
+      <DraftEditor draft={draft} saved={saved} section={section} />
     </>
   );
 }
