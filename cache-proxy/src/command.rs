@@ -75,6 +75,14 @@ pub(crate) fn first_key<'r>(command: Option<Command>, request: &Request<'r>) -> 
     }
 }
 
+/// All keys of a request.
+pub(crate) fn all_keys<'r>(command: Option<Command>, request: &Request<'r>) -> Vec<&'r [u8]> {
+    match command {
+        None => first_key(command, request).into_iter().collect(),
+        Some(command) => command.keys(request).into_iter().filter_map(|index| request.get(index)).collect(),
+    }
+}
+
 /// The outcome of a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Outcome<'a> {

@@ -16,6 +16,7 @@ pub(crate) mod browse;
 mod context;
 mod error;
 pub(crate) mod inspect;
+mod key_names;
 mod keys;
 pub(crate) mod stats;
 mod tail;

@@ -175,14 +175,18 @@ pub(crate) const TAILS_MAX: usize = 16;
 pub(crate) const TAIL_LINES_PER_SECOND: u32 = 1_000;
 /// Lines that may wait for one viewer. At the limit the next ones are counted.
 pub(crate) const TAIL_LINES_WAITING: usize = 2_000;
-/// Keys of a backend that are counted. Adding one more decrements all counts.
+/// Keys of a tenant that are counted in one period. With one more, the rarer half is dropped.
 pub(crate) const HOT_KEYS_MAX: usize = 1_000;
 /// Longer keys are not counted.
 pub(crate) const HOT_KEY_BYTES_MAX: usize = 512;
-/// One in this many requests is counted.
-pub(crate) const HOT_KEYS_SAMPLED: u64 = 16;
-/// The half-life of a count.
-pub(crate) const HOT_KEYS_FADE: Duration = Duration::from_secs(60);
+/// Further keys of one request are not counted.
+pub(crate) const HOT_KEYS_PER_REQUEST_MAX: usize = 256;
+/// When more keys than this are counted within a second, half as many requests are picked,
+pub(crate) const HOT_KEYS_SAMPLES_PER_SECOND: u32 = 512;
+/// down to one in this many.
+pub(crate) const HOT_KEYS_ONE_IN_MAX: u32 = 512;
+/// Rates cover the current period and the one before it.
+pub(crate) const HOT_KEYS_PERIOD: Duration = Duration::from_secs(30);
 /// How long a client may take for the TLS handshake.
 pub(crate) const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long the end of a TLS connection may wait for the other side.

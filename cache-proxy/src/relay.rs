@@ -27,10 +27,10 @@ use crate::backend::{Backend, Topology, outcome_unknown};
 use crate::cache::Cache;
 use crate::command::RequestSummary;
 use crate::credentials::punish;
-use crate::limits::{HOT_KEYS_SAMPLED, RELAYED_BYTES, WRITE_STALLED};
+use crate::limits::{RELAYED_BYTES, WRITE_STALLED};
 use crate::request_reader::{NO_MEMORY_FOR_REQUEST, REQUEST_TOO_SLOW, RequestReader};
 use crate::stream::Stream;
-use crate::telemetry::Sampler;
+use crate::telemetry::{KeySampler, Sampler};
 use crate::tenants::clients::Client;
 use basics::{MemoryBudget, TenantName};
 use client_state::ClientState;
@@ -75,9 +75,7 @@ pub(crate) struct Relay {
     is_input_closed: bool,
     /// A write to the client has failed, so its replies are discarded.
     is_output_closed: bool,
-    /// Requests until the next one whose key is counted, and a seed for the gap after that.
-    until_counted: u64,
-    counted: u64,
+    key_sampler: KeySampler,
     /// When the oldest multiplexed request of the current burst arrived.
     burst_since: Option<Instant>,
     seconds: Histogram,
@@ -112,8 +110,7 @@ impl Relay {
             stream,
             state: ClientState::new(&cache, &client),
             replies: Arc::new(ReplyQueue::new(budget.clone(), Some(Sampler::new(&cache.telemetry, &client)))),
-            until_counted: client.id % HOT_KEYS_SAMPLED,
-            counted: client.id,
+            key_sampler: KeySampler::default(),
             tenant_seconds: cache.tenants.get(&TenantName::default_tenant()).seconds.clone(),
             timer: Box::pin(sleep(backend.timeout)),
             client,

@@ -15,7 +15,7 @@ use crate::command::{Outcome, RequestSummary};
 use crate::limits::{COMMANDS_PER_SPAN, SLOW_COMMAND};
 use crate::tenants::clients::Client;
 use basics::{Clock, TenantName};
-pub(crate) use hot_keys::HotKeys;
+pub(crate) use hot_keys::{HotKeys, KeySampler};
 use service::telemetry::TraceContext;
 use spans::Spans;
 use std::borrow::Cow;
@@ -38,7 +38,6 @@ pub(crate) struct CompletedCommand<'a> {
 /// The shared target of all samplers.
 pub(crate) struct CommandTelemetry {
     pub(crate) tail: Tail,
-    pub(crate) hot: HotKeys,
     spans: Spans,
 }
 
@@ -46,7 +45,7 @@ impl CommandTelemetry {
     /// `server` names the responding server in spans.
     pub(crate) fn new(server: String, clock: Arc<dyn Clock>) -> CommandTelemetry {
         let spans = Spans::new(server, Arc::clone(&clock));
-        CommandTelemetry { tail: Tail::new(clock), hot: HotKeys::default(), spans }
+        CommandTelemetry { tail: Tail::new(clock), spans }
     }
 
     /// Shows a command to the tail's viewers, and reports its span if it gets one: in the current request's trace, or
@@ -85,7 +84,7 @@ fn is_slow(summary: &RequestSummary, took: Duration) -> bool {
 
 /// How many to skip until one in `mean` is sampled again; `picked` is how many were sampled so far. It varies, because
 /// clients repeat the same commands in the same order.
-pub(crate) fn pause(picked: u64, mean: u64) -> u64 {
+fn pause(picked: u64, mean: u64) -> u64 {
     (picked.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32) % (mean * 2 - 1)
 }
 

@@ -16,6 +16,7 @@ pub(crate) mod freed;
 mod statistics;
 
 use crate::limits::BUSY_POLL_INTERVAL;
+use crate::telemetry::HotKeys;
 use basics::{Clock, MemoryBudget, TenantName, Timestamp};
 use cache_engine::{ClientId, Engine, EngineSettings, LONG_EFFORT};
 use cache_scripts::{Pace, ScriptSettings, Scripts};
@@ -119,6 +120,8 @@ pub(crate) struct Tenant {
     counters: Mutex<Counters>,
     /// How long its requests take.
     pub(crate) seconds: Histogram,
+    /// Its most requested keys. Those of a backend belong to the tenant `default`.
+    pub(crate) hot: HotKeys,
 }
 
 impl Tenants {
@@ -198,6 +201,7 @@ impl Tenant {
             has_left: AtomicBool::new(false),
             is_tidying: AtomicBool::new(false),
             seconds: crate::metrics::turn_seconds(&Registry::new()),
+            hot: HotKeys::default(),
         })
     }
 

@@ -11,7 +11,6 @@ mod wide;
 pub use durable::{Replay, RestoreReport};
 pub use effort::LONG_EFFORT;
 pub use eviction::DiscardedValues;
-pub use observers::HotKey;
 pub use saving::Loading;
 
 use crate::call::{Call, Stop};

@@ -47,7 +47,7 @@ pub use context::{Channel, Counts, EvictedWork, Namespace, PushMessage, Subscrip
 pub use defragment::{Defragmenter, Progress};
 #[cfg(any(test, feature = "fuzz"))]
 pub use dump::fuzz as fuzz_dump;
-pub use engine::{DiscardedValues, Engine, HotKey, LONG_EFFORT, Loading, Ran, Replay, RestoreReport};
+pub use engine::{DiscardedValues, Engine, LONG_EFFORT, Loading, Ran, Replay, RestoreReport};
 pub use error::CommandError;
 #[cfg(any(test, feature = "fuzz"))]
 pub use fuzz::fuzz_records;

@@ -26,8 +26,6 @@ pub const ELEMENTS_MAX: usize = 1_000_000;
 pub const REPLY_FRAME_BYTES: u64 = 1024 * 1024;
 /// Overhead per argument, beyond its bytes, when memory is reserved for a command.
 pub const ARGUMENT_FRAME_BYTES: usize = 128;
-/// Keys that are compared to tell which are used most: about a millisecond, in which others wait.
-pub const HOT_KEYS_SAMPLED: usize = 20_000;
 /// What leases of missing values may take, and at most a sixteenth of `cache.memory`. At the limit new ones are refused.
 pub const LEASES_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Longest pattern of keys or channels. Longer ones are refused: each key is compared with it.

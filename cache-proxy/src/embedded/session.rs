@@ -15,10 +15,11 @@ mod transaction;
 
 use super::output::Output;
 use crate::cache::Cache;
-use crate::command::is_for_scripts;
+use crate::command::{all_keys, is_for_scripts};
 use crate::credentials::Identity;
 use crate::limits::{CONTROL_ARGUMENTS_MAX, CONTROL_BYTES_MAX, SCRIPT_EFFORT};
 use crate::rules::prefix::KeysIn;
+use crate::telemetry::KeySampler;
 use crate::tenants::clients::Client;
 use crate::tenants::{Tenant, Turn};
 use basics::{MemoryBudget, TenantName};
@@ -63,6 +64,7 @@ pub(crate) struct Session {
     /// `CLIENT CACHING` was the command before.
     caching_is_fresh: bool,
     mute: Mute,
+    key_sampler: KeySampler,
 }
 
 impl Session {
@@ -90,6 +92,7 @@ impl Session {
             caching: CachingMode::default(),
             caching_is_fresh: false,
             mute: Mute::default(),
+            key_sampler: KeySampler::default(),
         };
         session.log_in_by_certificate(cache);
         session
@@ -168,6 +171,9 @@ impl Session {
         let next = match self.admit(command, request) {
             Ok(command) => {
                 self.client.note_command(command);
+                if !self.is_repeated && self.key_sampler.picks() {
+                    self.count_keys(command, request);
+                }
                 self.run(cache, turn, command, request, out)
             }
             Err(refusal) => {
@@ -190,6 +196,14 @@ impl Session {
             self.hold_back(out, if is_message { out.len() } else { begun });
         }
         next
+    }
+
+    #[cold]
+    fn count_keys(&mut self, command: Command, request: &Request<'_>) {
+        let prefix = self.identity.prefix();
+        let keys = all_keys(Some(command), request).into_iter();
+        let mut stored = keys.map(|key| prefix.map_or_else(|| key.to_vec(), |prefix| prefix.with(key)));
+        self.key_sampler.count(&self.tenant.hot, self.caller.database, &mut stored, Instant::now());
     }
 
     /// Handles a request other than a login from an unauthenticated client.

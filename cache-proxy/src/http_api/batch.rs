@@ -37,6 +37,7 @@ async fn batch(context: RequestContext, headers: HeaderMap, body: Body) -> ApiRe
         let memory = context.reserve(bytes * 2)?;
         let (request, memory) = off_loop_if_long(&context, bytes, move || Ok((parse(&body)?, memory))).await?;
         let (batch, names) = admit(&context, request, bytes, memory)?;
+        context.count_keys(&mut batch.keys().map(<[u8]>::to_vec));
         let writer = BatchWriter::new(names, &context.tenant.budget)?;
         keys.batch(batch, writer).await?.finish()
     };

@@ -5,6 +5,7 @@
 use super::context::{ApiResult, ApiState, Parameters, RequestContext};
 use super::error::ApiError;
 use super::inspect::{KeySummary, summaries};
+use super::key_names::KeyNames;
 use super::keys::{Inspection, Server, context_keys, number_in, text_in, texts_in};
 use crate::limits::{LISTED_KEYS_ENOUGH, SCAN_CALLS_MAX, SCAN_COUNT, SLOW_COMMANDS_LISTED_MAX};
 use basics::Timestamp;
@@ -46,6 +47,8 @@ struct BrowseParameters {
     database: Option<usize>,
     /// The `cursor` of the previous response.
     cursor: Option<String>,
+    #[serde(default)]
+    names: KeyNames,
 }
 
 /// What one step of a scan has found. As with `SCAN`, a key may appear in more than one step.
@@ -111,7 +114,7 @@ async fn browse(context: RequestContext, Parameters(parameters): Parameters<Brow
     context.admit(Command::Scan, b"0")?;
     context.admit_to_database(parameters.database)?;
     let keys = context_keys(&context)?;
-    let prefix = parameters.prefix.as_bytes();
+    let prefix = parameters.names.read(&parameters.prefix);
     let (mut node, mut cursor) = parameters.cursor.as_deref().map_or(Ok((0, 0)), parse_cursor)?;
     let escaped = prefix.iter().flat_map(|byte| br"\*?[]".contains(byte).then_some(b'\\').into_iter().chain([*byte]));
     let pattern: Vec<u8> = escaped.chain(*b"*").collect();
@@ -132,15 +135,12 @@ async fn browse(context: RequestContext, Parameters(parameters): Parameters<Brow
         for key in found {
             match key.iter().skip(prefix.len()).position(|byte| *byte == DELIMITER) {
                 Some(end) => {
-                    *page
-                        .prefixes
-                        .entry(String::from_utf8_lossy(&key[..=prefix.len() + end]).into_owned())
-                        .or_default() += 1
+                    *page.prefixes.entry(parameters.names.write(&key[..=prefix.len() + end])).or_default() += 1
                 }
                 None => leaves.push(key),
             }
         }
-        page.keys.extend(summaries(&*keys, &at, &leaves).await?);
+        page.keys.extend(summaries(&*keys, &at, &leaves, parameters.names).await?);
         node += usize::from(next == 0);
         cursor = next;
     }

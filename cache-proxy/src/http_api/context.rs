@@ -112,12 +112,22 @@ impl RequestContext {
         if let Some(rules) = &self.rules {
             rules.count(outcome);
         }
+        if !key.is_empty() && !matches!(outcome, Outcome::Error(_)) {
+            let prefix = self.rules.as_ref().and_then(|rules| rules.prefix.as_ref());
+            self.count_keys(&mut std::iter::once(prefix.map_or_else(|| key.to_vec(), |prefix| prefix.with(key))));
+        }
         let service = (&*self.caller.name).into();
         let took = summary.at().elapsed();
         self.cache
             .telemetry
             .show(&CompletedCommand { service, tenant: &self.caller.tenant, summary: &summary, outcome, took }, false);
         result
+    }
+
+    /// Counts a request for these keys, as they are stored, towards the hot keys.
+    pub(super) fn count_keys(&self, keys: &mut dyn Iterator<Item = Vec<u8>>) {
+        let database = self.cache.backend.as_ref().map_or(0, |backend| backend.url.database);
+        self.tenant.hot.count(database, keys, Instant::now());
     }
 
     /// Reads a request body. It is charged as it arrives, and for as long as it is kept.

@@ -2,6 +2,7 @@
 
 use super::context::{ApiResult, ApiState, Parameters, RequestContext};
 use super::error::ApiError;
+use super::key_names::KeyNames;
 use super::keys::{Inspection, Keys, Server, context_keys, number_in, text_in, texts_in};
 use crate::limits::{SHOWN_ELEMENT_BYTES_MAX, SHOWN_ELEMENTS_MAX};
 use axum::response::IntoResponse;
@@ -24,12 +25,14 @@ struct KeyParameters {
     key: String,
     /// The number of the database; by default 0, or that of the backend's URL.
     database: Option<usize>,
+    #[serde(default)]
+    names: KeyNames,
 }
 
 /// A key, without its content.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct KeySummary {
-    /// Bytes that are not UTF-8 are replaced.
+    /// Bytes that are not UTF-8 are replaced, unless `names` is `escaped`.
     pub key: String,
     /// The type, as returned by `TYPE`.
     #[serde(rename = "type")]
@@ -82,7 +85,7 @@ impl KeyParameters {
             return Err(ApiError::invalid("the full key is required, as in ?key=user:7"));
         }
         context.admit_to_database(self.database)?;
-        context.admit(command, self.key.as_bytes())
+        context.admit(command, &self.names.read(&self.key))
     }
 }
 
@@ -90,8 +93,10 @@ async fn describe(context: RequestContext, Parameters(parameters): Parameters<Ke
     let stored = parameters.admit(&context, Command::Get)?;
     let keys = context_keys(&context)?;
     let inspection = Inspection::new(parameters.database, Server::Key(stored.clone()));
-    let summary =
-        summaries(&*keys, &inspection, std::slice::from_ref(&stored)).await?.pop().ok_or(ApiError::NotFound)?;
+    let summary = summaries(&*keys, &inspection, std::slice::from_ref(&stored), parameters.names)
+        .await?
+        .pop()
+        .ok_or(ApiError::NotFound)?;
     let count = SHOWN_ELEMENTS_MAX.to_string();
     let last = (SHOWN_ELEMENTS_MAX - 1).to_string();
     let count = count.as_bytes();
@@ -111,7 +116,7 @@ async fn describe(context: RequestContext, Parameters(parameters): Parameters<Ke
             });
         }
     };
-    context.admit(command, parameters.key.as_bytes())?;
+    context.admit(command, &parameters.names.read(&parameters.key))?;
     let reply = keys.inspect(inspection.with(command, &[&[stored.as_slice()], arguments].concat())).await?.remove(0);
     let value = (command == Command::Getrange).then(|| text_in(&reply));
     let entries = value.is_none().then(|| command_entries(command, &reply));
@@ -141,6 +146,7 @@ pub(super) async fn summaries(
     keys: &dyn Keys,
     at: &Inspection,
     names: &[Vec<u8>],
+    written: KeyNames,
 ) -> Result<Vec<KeySummary>, ApiError> {
     let types = names.iter().fold(at.clone(), |all, key| all.with(Command::Type, &[key]).with(Command::Pttl, &[key]));
     let mut found = Vec::new();
@@ -158,7 +164,7 @@ pub(super) async fn summaries(
             _ => Command::Type,
         };
         sizes = sizes.with(command, &[key]);
-        let key = String::from_utf8_lossy(key).into_owned();
+        let key = written.write(key);
         found.push(KeySummary { key, kind, ttl_ms: number_in(&replies[1]), bytes: None, elements: None });
     }
     for (summary, size) in found.iter_mut().zip(keys.inspect(sizes).await?) {

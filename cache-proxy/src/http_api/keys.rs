@@ -8,7 +8,7 @@ mod remote;
 use super::batch_writer::BatchWriter;
 use super::context::RequestContext;
 use super::error::ApiError;
-use super::usage::{HotKey, Stats};
+use super::usage::Stats;
 use basics::Reservation;
 use bytes::Bytes;
 use embedded::EmbeddedKeys;
@@ -53,9 +53,6 @@ pub(super) trait Keys: Send + Sync {
     fn node_count(&self) -> KeysFuture<'_, usize>;
 
     fn stats(&self) -> KeysFuture<'_, Stats>;
-
-    /// Lists the most used keys.
-    fn hot(&self, limit: usize) -> KeysFuture<'_, Vec<HotKey>>;
 
     /// The longest pause between two reads of a caller that waits for a value.
     fn poll_interval_max(&self) -> Duration;

@@ -4,15 +4,18 @@
 
 use super::context::{ApiResult, ApiState, Parameters, RequestContext};
 use super::error::ApiError;
-use super::keys::context_keys;
+use super::key_names::KeyNames;
+use super::keys::{Inspection, Server, context_keys, number_in, text_in};
 use super::usage::{HotKey, Stats, Usage, counters, usage};
 use crate::limits::HOT_KEYS_LISTED_MAX;
 use axum::extract::State;
 use http::Method;
+use resp::Command;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::openapi::{Operation, Routes};
 use std::sync::atomic::Ordering;
+use tokio::time::Instant;
 
 /// The most used keys, in descending order.
 #[derive(Serialize, Deserialize, JsonSchema)]
@@ -26,6 +29,8 @@ pub struct HotKeys {
 struct HotParameters {
     /// How many keys to list, from 1 to 100; 10 by default.
     limit: Option<usize>,
+    #[serde(default)]
+    names: KeyNames,
 }
 
 /// All counters since start-up. Subtract two responses to get rates and latencies.
@@ -107,7 +112,22 @@ async fn hot(context: RequestContext, Parameters(parameters): Parameters<HotPara
     if !(1..=HOT_KEYS_LISTED_MAX).contains(&limit) {
         return Err(ApiError::invalid(format_args!("limit must be between 1 and {HOT_KEYS_LISTED_MAX}")));
     }
-    let keys = context_keys(&context)?.hot(limit).await?;
+    let stored = context_keys(&context)?;
+    let mut keys = Vec::new();
+    for found in context.tenant.hot.most(limit, Instant::now()) {
+        let at = Inspection::new(Some(found.database), Server::Key(found.key.to_vec()));
+        // A backend may refuse either command.
+        let kind = stored.inspect(at.clone().with(Command::Type, &[&found.key])).await.unwrap_or_default();
+        let size = stored.inspect(at.with(Command::Memory, &[b"USAGE", &found.key])).await.unwrap_or_default();
+        keys.push(HotKey {
+            key: parameters.names.write(&found.key),
+            database: found.database,
+            kind: kind.first().map(text_in),
+            frequency: found.requests,
+            requests_per_second: found.requests_per_second,
+            bytes: size.first().and_then(number_in),
+        });
+    }
     context.json(&HotKeys { keys })
 }
 

@@ -68,11 +68,13 @@ pub struct Stats {
 pub struct HotKey {
     pub key: String,
     pub database: usize,
-    /// The key's type. Null if the backend does not report it.
+    /// The key's type, or `none` if it does not exist. Null if the backend does not report it.
     #[serde(rename = "type")]
     pub kind: Option<String>,
-    /// Higher for keys that are used more often.
+    /// The requests that named the key in the last 30 to 60 seconds, estimated from a sample.
     pub frequency: u64,
+    /// The rate of those requests.
+    pub requests_per_second: f64,
     /// Memory used by the key. Null if the backend does not report it.
     pub bytes: Option<u64>,
 }

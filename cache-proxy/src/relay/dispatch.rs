@@ -10,12 +10,12 @@ use super::outgoing::{DispatchFlow, Next, OutgoingRequest};
 use crate::backend::reply_queue::ExpectedReply;
 use crate::backend::rewrite::Rewrite;
 use crate::backend::{Topology, encode, not_carried_out};
-use crate::command::{OK, RequestSummary, first_key};
-use crate::limits::{HOT_KEYS_SAMPLED, RELAYED_BYTES};
+use crate::command::{OK, RequestSummary, all_keys};
+use crate::limits::RELAYED_BYTES;
 use crate::request_reader::{IncomingRequest, PeekOutcome, RequestReader};
 use crate::rules::prefix::KeysIn;
-use crate::telemetry::pause;
-use resp::Command;
+use basics::TenantName;
+use resp::{Command, parse_integer};
 use std::ops::ControlFlow::{Break, Continue};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -223,18 +223,15 @@ impl Relay {
         }
     }
 
-    /// Counts a sample of the keys. Other databases than the default one are left out, because hot keys are shown without one.
+    /// Counts the keys of a sample of the requests.
     pub(super) fn count_key(&mut self, outgoing: &OutgoingRequest<'_>) {
-        if self.until_counted > 0 {
-            self.until_counted -= 1;
+        if !self.key_sampler.picks() {
             return;
         }
-        self.counted = self.counted.wrapping_add(1);
-        self.until_counted = pause(self.counted, HOT_KEYS_SAMPLED);
-        if self.state.settings.database.is_none()
-            && let Some(key) = first_key(outgoing.command, &outgoing.request)
-        {
-            self.cache.telemetry.hot.count(key, outgoing.arrived);
-        }
+        let selected = self.state.settings.database.as_deref().and_then(parse_integer);
+        let database = selected.and_then(|number| usize::try_from(number).ok()).unwrap_or(self.backend.url.database);
+        let tenant = self.cache.tenants.get(&TenantName::default_tenant());
+        let mut keys = all_keys(outgoing.command, &outgoing.request).into_iter().map(<[u8]>::to_vec);
+        self.key_sampler.count(&tenant.hot, database, &mut keys, outgoing.arrived);
     }
 }

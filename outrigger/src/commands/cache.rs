@@ -106,7 +106,8 @@ pub(crate) async fn run(command: CacheCommand) -> Result<(), Failure> {
             print(&json, args.output.json, |_| stats_text(&stats))
         }
         CacheCommand::Hot(args) => {
-            let json = post(&args.connection, &format!("/v1/hot?limit={}", args.limit), &json!({})).await?;
+            let json =
+                post(&args.connection, &format!("/v1/hot?names=escaped&limit={}", args.limit), &json!({})).await?;
             let keys: HotKeys = decode(&json)?;
             print(&json, args.output.json, |_| hot_text(&keys))
         }
@@ -198,9 +199,9 @@ fn size(bytes: u64) -> String {
 fn hot_text(response: &HotKeys) -> String {
     let rows = response.keys.iter().map(|hot| {
         let bytes = hot.bytes.map_or_else(String::new, size);
-        [hot.frequency.to_string(), hot.kind.clone().unwrap_or_default(), bytes, hot.key.clone()]
+        [format!("{:.2}", hot.requests_per_second), hot.kind.clone().unwrap_or_default(), bytes, hot.key.clone()]
     });
-    Table::new(rows).header(["frequency", "type", "size", "key"]).align_right([0, 2]).to_string()
+    Table::new(rows).header(["requests/s", "type", "size", "key"]).align_right([0, 2]).to_string()
 }
 
 /// One command on a line: time, service, command, key, outcome, duration.

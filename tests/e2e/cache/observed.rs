@@ -1,8 +1,8 @@
-//! What operators see of single commands: the live tail, hot keys before a server, and spans in the collector.
+//! What operators see of single commands: the live tail, hot keys, and spans in the collector.
 
 use super::ask;
 use super::backend::RedisServer;
-use super::process::{CacheProcess, RespClient};
+use super::process::{CacheProcess, RespClient, request};
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
@@ -25,6 +25,40 @@ fn tail(cache: &CacheProcess, arguments: &[&str], mut go_on: impl FnMut()) -> Ve
     let output = child.wait_with_output().unwrap();
     assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap().lines().map(str::to_owned).collect()
+}
+
+/// The hot key is one of many, and is in another database, with a name that is not UTF-8.
+#[track_caller]
+fn check_hot_keys(cache: &CacheProcess) {
+    let mut client = cache.open();
+    client.say("select 1");
+    for thousand in 0..40 {
+        client.say_words("mset", (0..2_000).map(|number| format!("cold:{thousand}:{number}")));
+    }
+    let mut socket = cache.connect();
+    let mut pipeline = [request(&[b"select", b"1"]), request(&[b"set", b"\xac\xed:7", b"kim"])].concat();
+    pipeline.extend(request(&[b"mget", b"cold:0:0", b"\xac\xed:7"]).repeat(5_000));
+    pipeline.extend(request(&[b"get", b"\xac\xed:7"]).repeat(15_000));
+    pipeline.extend(request(&[b"quit"]));
+    let mut reader = socket.try_clone().unwrap();
+    std::thread::scope(|scope| {
+        scope.spawn(move || std::io::copy(&mut reader, &mut std::io::sink()).unwrap());
+        socket.write_all(&pipeline).unwrap();
+    });
+    let read = |target: &str| serde_json::from_str::<Value>(&ask(cache, "GET", target, &[], "").1).unwrap();
+    let hot = read("/v1/hot?limit=1&names=escaped")["keys"][0].take();
+    assert_eq!([&hot["key"], &hot["database"], &hot["type"]], [&json!(r"\xac\xed:7"), &json!(1), &json!("string")]);
+    let requests = hot["frequency"].as_f64().unwrap();
+    let rate = hot["requests_per_second"].as_f64().unwrap();
+    assert!((5_000.0..40_000.0).contains(&requests) && (requests / 60.0..=requests).contains(&rate), "{hot}");
+    assert_eq!(read("/v1/key?database=1&names=escaped&key=%5Cxac%5Cxed:7")["value"], "kim");
+}
+
+#[test]
+fn a_hot_key_is_found_among_40_000_others() {
+    let cache = CacheProcess::start("");
+    check_hot_keys(&cache);
+    cache.stop();
 }
 
 #[track_caller]
@@ -160,6 +194,7 @@ mod suite_redis {
             status == 200 && told["keys"].as_u64().unwrap() >= 3 && told["misses"].as_u64().unwrap() >= 2_000,
             "{told}"
         );
+        check_hot_keys(&cache);
         cache.stop();
     }
 }

@@ -5,9 +5,7 @@ use crate::caller::{Caller, ClientId};
 use crate::context::{Subscriptions, TrackingSettings};
 use crate::database_id::DatabaseId;
 use crate::error::CommandError;
-use crate::limits::HOT_KEYS_SAMPLED;
 use crate::value::Value;
-use crate::weight::Weigh;
 use resp::{Protocol, Request};
 use std::time::Duration;
 
@@ -132,39 +130,5 @@ impl Engine {
     pub fn set_protocol(&mut self, client: ClientId, protocol: Protocol) {
         self.ctx.tracking.set_protocol(client, protocol);
         self.ctx.hub.set_protocol(client, protocol);
-    }
-}
-
-/// A frequently used key.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct HotKey {
-    /// The key.
-    pub key: Vec<u8>,
-    /// The number of its database.
-    pub database: usize,
-    /// The kind of its value.
-    pub kind: &'static str,
-    /// Its use count, on a logarithmic scale of 0 to 255.
-    pub frequency: u8,
-    /// What its value takes.
-    pub bytes: usize,
-}
-
-impl Engine {
-    /// The most used keys among as many as can be examined quickly.
-    pub fn hot_keys(&self, limit: usize) -> Vec<HotKey> {
-        let all = self.databases.iter();
-        let keys = all.flat_map(|database| database.keys().iter().map(|(key, entry)| (database.id.0, key, entry)));
-        let live = keys.filter(|(_, _, entry)| entry.expires_at > self.ctx.now_ms);
-        let mut found: Vec<_> = live.take(HOT_KEYS_SAMPLED).collect();
-        found.sort_by_key(|(_, _, entry)| std::cmp::Reverse((entry.frequency(self.ctx.now_s), entry.seen_s)));
-        let hottest = found.into_iter().take(limit).map(|(database, key, entry)| HotKey {
-            key: key.to_vec(),
-            database,
-            kind: entry.value.kind(),
-            frequency: entry.frequency(self.ctx.now_s),
-            bytes: entry.weight(),
-        });
-        hottest.collect()
     }
 }

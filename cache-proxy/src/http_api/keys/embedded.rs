@@ -13,7 +13,7 @@ use crate::embedded::output::Output;
 use crate::http_api::batch_writer::BatchWriter;
 use crate::http_api::context::{RequestContext, reserve};
 use crate::http_api::error::ApiError;
-use crate::http_api::usage::{HotKey, Stats, counters, usage};
+use crate::http_api::usage::{Stats, counters, usage};
 use crate::limits::{BATCH_RESPONSE_BYTES_MAX, LEASE_POLL_INTERVAL, LONG_REQUEST_BYTES};
 use crate::tenants::Turn;
 use bytes::Bytes;
@@ -29,8 +29,6 @@ use std::time::Duration;
 const CALLER: Caller = Caller { client: 0, database: 0, protocol: Protocol::Two, is_tracking: false, may_wait: false };
 /// A batch with more keys runs on a background thread, without an estimate of its effort.
 const SHORT_BATCH_KEYS_MAX: usize = 100;
-/// A longer hot key is cut.
-const HOT_KEY_SHOWN_BYTES_MAX: usize = 4 * 1024;
 
 pub(super) struct EmbeddedKeys<'c> {
     context: &'c RequestContext,
@@ -206,23 +204,8 @@ impl Keys for EmbeddedKeys<'_> {
         })
     }
 
-    fn hot(&self, limit: usize) -> KeysFuture<'_, Vec<HotKey>> {
-        self.step(None, move |turn| Ok(turn.engine.hot_keys(limit).into_iter().map(render_hot_key).collect()))
-    }
-
     fn poll_interval_max(&self) -> Duration {
         LEASE_POLL_INTERVAL
-    }
-}
-
-/// Converts a hot key to its API form, truncating a long name.
-fn render_hot_key(hot: cache_engine::HotKey) -> HotKey {
-    HotKey {
-        key: String::from_utf8_lossy(hot.key.get(..HOT_KEY_SHOWN_BYTES_MAX).unwrap_or(&hot.key)).into_owned(),
-        database: hot.database,
-        kind: Some(hot.kind.to_owned()),
-        frequency: hot.frequency.into(),
-        bytes: Some(hot.bytes as u64),
     }
 }
 

@@ -9,16 +9,15 @@ use crate::backend::{Backend, Call, Replies};
 use crate::http_api::batch_writer::BatchWriter;
 use crate::http_api::context::{RequestContext, off_loop_if_long};
 use crate::http_api::error::ApiError;
-use crate::http_api::usage::{HotKey, KeyCounts, NamespaceCounts, Stats, Usage};
+use crate::http_api::usage::{KeyCounts, NamespaceCounts, Stats, Usage};
 use crate::limits::{BATCH_RESPONSE_BYTES_MAX, LEASE_BACKEND_POLL_INTERVAL_MAX};
 use bytes::Bytes;
-use redis::{FromRedisValue, InfoDict, Value};
+use redis::{InfoDict, Value};
 use resp::key_slot;
 use service::paid;
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
-use tokio::time::Instant;
 
 /// Keys: the value, its lease. Arguments: value, ttl, `absent` or `equal` or nothing, the expected value, the lease token.
 /// Returns 1 if it is set, 0 if the precondition fails, and -1 if the lease has ended.
@@ -294,24 +293,6 @@ impl Keys for RemoteKeys<'_> {
         })
     }
 
-    fn hot(&self, limit: usize) -> KeysFuture<'_, Vec<HotKey>> {
-        Box::pin(async move {
-            let mut keys = Vec::new();
-            for (key, frequency) in self.context.cache.telemetry.hot.most(limit, Instant::now()) {
-                // The backend may refuse these commands, and the key may be gone.
-                let mut replies = self.query(&key, &[&[b"TYPE", &key], &[b"MEMORY", b"USAGE", &key]]).await.ok();
-                keys.push(HotKey {
-                    key: String::from_utf8_lossy(&key).into_owned(),
-                    database: self.backend.url.database,
-                    kind: optional(replies.as_mut(), 0),
-                    frequency,
-                    bytes: optional(replies.as_mut(), 1),
-                });
-            }
-            Ok(keys)
-        })
-    }
-
     fn poll_interval_max(&self) -> Duration {
         LEASE_BACKEND_POLL_INTERVAL_MAX
     }
@@ -323,10 +304,6 @@ impl Replies {
         let Value::BulkString(value) = self.take(0)? else { return Ok(None) };
         Ok(Some(paid(value.into(), self.into_memory())))
     }
-}
-
-fn optional<T: FromRedisValue>(replies: Option<&mut Replies>, index: usize) -> Option<T> {
-    replies?.take(index).ok()
 }
 
 /// The keys of each database, which `INFO` lists as `db0:keys=12,...`.

@@ -14,8 +14,9 @@ fn the_state_of_a_cache_is_read_at_a_glance() {
 
 #[test]
 fn a_key_cannot_write_to_the_terminal_what_it_likes() {
-    let response =
-        json!({ "keys": [{ "key": "a\u{1b}[2J", "database": 0, "type": "string", "frequency": 7, "bytes": 10 }] });
+    let key =
+        json!({ "key": "a\u{1b}[2J", "database": 0, "type": "string", "frequency": 7, "requests_per_second": 0.2 });
+    let response = json!({ "keys": [key] });
     assert!(!hot_text(&decode(response).unwrap()).contains('\u{1b}'));
 }
 

@@ -16,6 +16,7 @@ pub(super) struct BridgeList<'a> {
 }
 
 const KEY: &str = "The whole key, such as `user:7`.";
+const NAMES: &str = r"With `escaped`, `\xNN` stands for one byte in the keys of the request and the response.";
 const DATABASE: &str = "The number of the database.";
 
 type AnyObject = Map<String, Value>;
@@ -30,22 +31,26 @@ pub(crate) fn declare(routes: &mut Routes) {
             .named("bridges", "get_cache_overview"),
         cache_operation("hot", "The most used keys of a cache")
             .named("bridges", "list_hot_cache_keys")
-            .query_parameter("limit", "Maximum number of keys: up to 100, and 10 by default."),
+            .query_parameter("limit", "Maximum number of keys: up to 100, and 10 by default.")
+            .query_parameter("names", NAMES),
         cache_operation("key", "The type, TTL and value of a key")
             .named("bridges", "inspect_cache_key")
             .query_parameter("key", KEY)
-            .query_parameter("database", DATABASE),
+            .query_parameter("database", DATABASE)
+            .query_parameter("names", NAMES),
         Operation::new(Method::DELETE, &format!("{CACHES}/{{bridge}}/key"), "Deletes a key of any type")
             .named("bridges", "delete_cache_key")
             .query_parameter("key", KEY)
-            .query_parameter("database", DATABASE),
+            .query_parameter("database", DATABASE)
+            .query_parameter("names", NAMES),
         cache_operation("databases", "The databases of a cache, with their numbers of keys")
             .named("bridges", "list_cache_databases"),
         cache_operation("keys", "One step of a scan of the keys with a prefix")
             .named("bridges", "browse_cache_keys")
             .query_parameter("prefix", "The beginning of the keys, such as `user:`.")
             .query_parameter("database", DATABASE)
-            .query_parameter("cursor", "The `cursor` of the previous response."),
+            .query_parameter("cursor", "The `cursor` of the previous response.")
+            .query_parameter("names", NAMES),
         cache_operation("slow-commands", "The latest slow commands of a cache")
             .named("bridges", "list_slow_cache_commands"),
     ] {

@@ -97,6 +97,31 @@ test('the page of caches shows rates, hits, namespaces, the keys that are used m
   await context.close();
 });
 
+test('a prefix finds its few keys among 100,000, a binary key opens, and its time to live runs out', async () => {
+  const thousand = (first: number) => Array.from({ length: 1000 }, (_, number) => `k${first}-${number} x`).join(' ');
+  const fill = Array.from({ length: 100 }, (_, first) => `MSET ${thousand(first)}`);
+  await redis('SELECT 3', ...fill, String.raw`SET "rare:\xff" binary`, 'SET rare:text plain');
+  const { page, context, troubles } = await open(browser, '/ui/caches?db=3');
+  const lookUp = async (typed: string) => {
+    await page.getByRole('textbox', { name: 'Look up a key' }).fill(typed);
+    await page.keyboard.press('Enter');
+  };
+  await lookUp('rare:');
+  await page.locator('.folder a', { hasText: 'rare:text' }).waitFor();
+  await page.locator('.folder a', { hasText: String.raw`rare:\xff` }).click();
+  await page.locator('.look pre', { hasText: 'binary' }).waitFor();
+  await lookUp('rare:te');
+  await page.waitForURL(/prefix=rare%3Ate/);
+
+  await redis('SELECT 3', 'EXPIRE rare:text 5');
+  await lookUp('rare:text');
+  await page.locator('.look .content .bar', { hasText: /expires in [01]\b/ }).waitFor();
+  await page.getByText('key not found').waitFor();
+  await redis('SELECT 3', 'FLUSHDB');
+  expect(troubles).toEqual([]);
+  await context.close();
+});
+
 test('keys are browsed by database and prefix, one step at a time, and a key of any type is shown and deleted', async () => {
   const many = Array.from({ length: 6000 }, (_, number) => `SET page:${number} x`);
   await redis('SELECT 1', 'RPUSH job:mail:due first second', 'HSET job:owner name kim', 'SELECT 2', ...many);
@@ -289,6 +314,8 @@ test('nobody stumbles on either page, in both themes and languages and on a narr
     ['queues', '/ui/queues?topic=orders&of=billing', '.group li'],
   ] as const) {
     for (const look of LOOKS) {
+      // A key is hot for a minute at most.
+      await redis('GET user:7');
       const { page, context, troubles } = await open(browser, path, look);
       await page.locator(there).first().waitFor();
       await page.waitForTimeout(3500);

@@ -32,7 +32,7 @@ export interface HotKey {
   database: number;
   /** Null if the backend does not report it. */
   type: string | null;
-  frequency: number;
+  requests_per_second: number;
   bytes: number | null;
 }
 
@@ -75,6 +75,12 @@ interface Listing extends Omit<KeyPage, 'prefixes'> {
   prefixes: [prefix: string, keys: number][];
 }
 
+/** Keys are written with `\xNN` for bytes that are not UTF-8, so that each can be opened. */
+const NAMES = 'escaped';
+/** A search scans until it has found this many keys and prefixes, or for this many steps of 5,000 keys. */
+const FOUND_ENOUGH = 100;
+const SEARCH_STEPS_MAX = 200;
+
 export const NOTHING_LISTED: Listing = { prefixes: [], keys: [] };
 
 export function merged(before: Listing, page: KeyPage): Listing {
@@ -90,7 +96,7 @@ export function merged(before: Listing, page: KeyPage): Listing {
 export const overview = (cache: string, signal: AbortSignal) =>
   getFromBridge<Overview>('caches', cache, 'overview', {}, signal);
 export const hotKeys = async (cache: string, signal: AbortSignal) =>
-  (await getFromBridge<{ keys: HotKey[] }>('caches', cache, 'hot', { limit: 20 }, signal)).keys;
+  (await getFromBridge<{ keys: HotKey[] }>('caches', cache, 'hot', { limit: 20, names: NAMES }, signal)).keys;
 export const slowCommands = async (cache: string, signal: AbortSignal) =>
   (await getFromBridge<{ commands: SlowCommand[] }>('caches', cache, 'slow-commands', {}, signal)).commands;
 export const databases = (cache: string, signal: AbortSignal) =>
@@ -101,16 +107,24 @@ export const databases = (cache: string, signal: AbortSignal) =>
     {},
     signal,
   );
-export const keyPage = (
-  { cache, database }: Database,
-  prefix: string,
-  cursor: string | undefined,
-  signal: AbortSignal,
-) => getFromBridge<KeyPage>('caches', cache, 'keys', { database, prefix, cursor }, signal);
+const keyPage = ({ cache, database }: Database, prefix: string, cursor: string | undefined, signal: AbortSignal) =>
+  getFromBridge<KeyPage>('caches', cache, 'keys', { database, prefix, cursor, names: NAMES }, signal);
 export const valueOf = ({ cache, database }: Database, key: string, signal: AbortSignal) =>
-  getFromBridge<Value>('caches', cache, 'key', { database, key }, signal);
+  getFromBridge<Value>('caches', cache, 'key', { database, key, names: NAMES }, signal);
 export const deleteKey = ({ cache, database }: Database, key: string) =>
-  sendToBridge('caches', cache, address('key', { database, key }), { method: 'DELETE' });
+  sendToBridge('caches', cache, address('key', { database, key, names: NAMES }), { method: 'DELETE' });
+
+/** Continues a listing. Without a prefix, the first call takes one step, so that opening the page does not scan a large cache. */
+export async function scan(at: Database, prefix: string, before: Listing, signal: AbortSignal): Promise<Listing> {
+  const size = ({ keys, prefixes }: Listing) => keys.length + prefixes.length;
+  const steps = prefix === '' && before.cursor === undefined ? 1 : SEARCH_STEPS_MAX;
+  let listing = before;
+  for (let step = 0; step < steps; step += 1) {
+    listing = merged(listing, await keyPage(at, prefix, listing.cursor, signal));
+    if (listing.cursor === undefined || size(listing) - size(before) >= FOUND_ENOUGH) break;
+  }
+  return listing;
+}
 
 /** What happened between two responses. */
 export interface Stretch {

@@ -240,7 +240,7 @@ function Hot({ cache }: { cache: string }) {
         <table class="rows">
           <thead>
             <tr>
-              {[text().key, text().database, text().type, text().size, text().frequency].map((name) => (
+              {[text().key, text().database, text().type, text().size, text().rate].map((name) => (
                 <th key={name} scope="col">
                   {name}
                 </th>
@@ -263,9 +263,9 @@ function Hot({ cache }: { cache: string }) {
                   </a>
                 </th>
                 <td>{hot.database}</td>
-                <td>{hot.type ?? '–'}</td>
+                <td>{hot.type === 'none' ? text().absent : (hot.type ?? '–')}</td>
                 <td>{hot.bytes === null ? '–' : bytes(hot.bytes)}</td>
-                <td>{count(hot.frequency)}</td>
+                <td>{short(hot.requests_per_second)}</td>
               </tr>
             ))}
           </tbody>

@@ -1,21 +1,13 @@
-// The keys of a cache: a choice of database, prefixes as folders, and the open key. A scan advances only when the user asks for more.
+// The keys of a cache: a choice of database, prefixes as folders, and the open key. A scan advances when the user searches or asks for more.
 import { Fragment } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import { bytes, count, duration } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
 import { change, hrefWith, param } from '../../frame/router';
 import { Confirm } from '../../components/confirm';
 import { ErrorNotice } from '../../components/error-notice';
-import {
-  databases,
-  deleteKey,
-  keyPage,
-  merged,
-  NOTHING_LISTED,
-  valueOf,
-  type Database,
-  type KeySummary,
-} from './calls';
+import { databases, deleteKey, NOTHING_LISTED, scan, valueOf, type Database, type KeySummary } from './calls';
+import { useCountdown } from './countdown';
 import { text } from './texts';
 
 /** The server returns this much of a string. */
@@ -31,6 +23,7 @@ export function Keys({ cache }: { cache: string }) {
   // Counts the user's requests to load everything again.
   const [round, setRound] = useState(0);
   const [deleted, setDeleted] = useState('');
+  const lookedUp = useRef<string | null>(null);
   const all = useLoad(`databases ${round}`, (signal) => databases(cache, signal));
   const show = (changes: { key: string | null; prefix?: string }) => {
     change(changes);
@@ -39,7 +32,13 @@ export function Keys({ cache }: { cache: string }) {
   };
   const lookUp = (event: Event) => {
     event.preventDefault();
-    show({ key: typed });
+    lookedUp.current = typed;
+    show(typed.endsWith(':') ? { key: null, prefix: typed } : { key: typed });
+  };
+  // What was typed may be the beginning of keys.
+  const browseLookedUp = () => {
+    if (lookedUp.current === key) change({ prefix: key }, 'replace');
+    lookedUp.current = null;
   };
   const chosen = at.database || String(all.value?.default);
   const listed = all.value?.databases ?? [];
@@ -91,6 +90,7 @@ export function Keys({ cache }: { cache: string }) {
             at={at}
             name={key}
             database={all.value || at.database ? chosen : undefined}
+            onMissing={browseLookedUp}
             onDeleted={() => {
               show({ key: null });
               setDeleted(key);
@@ -111,8 +111,8 @@ function sizeOf({ bytes: length, elements }: KeySummary): string {
 
 function Folder({ at, prefix }: { at: Database; prefix: string }) {
   const [before, setBefore] = useState(NOTHING_LISTED);
-  const { value, error, again, isLoading } = useLoad(`after ${before.cursor}`, async (signal) =>
-    merged(before, await keyPage(at, prefix, before.cursor, signal)),
+  const { value, error, again, isLoading, isLate } = useLoad(`after ${before.cursor}`, (signal) =>
+    scan(at, prefix, before, signal),
   );
   const parts = prefix.match(/[^:]*:|[^:]+/g) ?? [];
   const isPartial = value?.cursor !== undefined;
@@ -150,6 +150,7 @@ function Folder({ at, prefix }: { at: Database; prefix: string }) {
           </li>
         ))}
       </ul>
+      {isLate && isLoading && <p role="status">{text().scanning}</p>}
       {error && <ErrorNotice error={error} again={again} />}
       {isEmpty && !isPartial && <p class="remark">{prefix ? text().noneWithPrefix : text().noKeys}</p>}
       {isPartial && !error && (
@@ -169,12 +170,17 @@ interface KeyProps {
   name: string;
   /** Its number, if that is known. */
   database: string | undefined;
+  onMissing: () => void;
   onDeleted: () => void;
 }
 
-function Key({ at, name, database, onDeleted }: KeyProps) {
+function Key({ at, name, database, onMissing, onDeleted }: KeyProps) {
   const { value, error, again } = useLoad('key', (signal) => valueOf(at, name, signal));
   const [isConfirming, setConfirming] = useState(false);
+  const leftMs = useCountdown(value, again);
+  useEffect(() => {
+    if (error?.status === 404) onMissing();
+  }, [error]);
   if (error)
     return (
       <div ref={reveal}>
@@ -182,8 +188,8 @@ function Key({ at, name, database, onDeleted }: KeyProps) {
       </div>
     );
   if (!value) return null;
-  const { type, ttl_ms, entries, elements = 0 } = value;
-  const expiry = ttl_ms === undefined ? text().forever : text().left(duration(ttl_ms * 1e6));
+  const { type, entries, elements = 0 } = value;
+  const expiry = leftMs === undefined ? text().forever : text().left(duration(leftMs * 1e6));
   return (
     <div class="content" ref={reveal}>
       <p class="bar">
