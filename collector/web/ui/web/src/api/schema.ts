@@ -998,26 +998,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/api/v1/incidents/reopen": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Reopens an incident that was closed without a recovery
-         * @description Receivers are notified again, and the incident stays open until its recovery is seen.
-         */
-        post: operations["reopen_incident"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/api/v1/incidents/unacknowledge": {
         parameters: {
             query?: never;
@@ -1163,6 +1143,60 @@ export interface paths {
         get: operations["list_refused_requests"];
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/ingest/rules/saved": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The saved ingestion rules of the caller's tenant */
+        get: operations["list_saved_ingestion_rules"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/ingest/rules/saved/add": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Saves or replaces ingestion rules
+         * @description They are durable and in effect before the response is sent, in all environments of the tenant.
+         */
+        post: operations["save_ingestion_rules"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/ingest/rules/saved/remove": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Removes saved ingestion rules */
+        post: operations["remove_saved_ingestion_rules"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1510,7 +1544,7 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Finds names by prefix, tolerating typos
+         * Finds names by prefix and messages by their words, tolerating typos
          * @description Topics need the scope `queue` as well, and cache namespaces the scope `cache`.
          */
         get: operations["find_names"];
@@ -1847,26 +1881,6 @@ export interface paths {
          * @description The rule is durable before the response is sent, and is evaluated from then on.
          */
         post: operations["save_rule"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/api/v1/rules/saved/change": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Changes a saved rule
-         * @description Its alerts keep firing if they meet the new condition. Another name or other labels make new alerts.
-         */
-        post: operations["change_saved_rule"];
         delete?: never;
         options?: never;
         head?: never;
@@ -3476,6 +3490,16 @@ export interface components {
             rules: components["schemas"]["RuleEffect"][];
             /** @description `logs`, `spans` or `metrics`. */
             signal: string;
+            /**
+             * @description The equation without the records that earlier runs had received.
+             * @default {
+             *       "dropped": 0,
+             *       "received": 0,
+             *       "rejected": 0,
+             *       "stored": 0
+             *     }
+             */
+            since_startup: components["schemas"]["RecordTotals"];
             /** Format: uint64 */
             stored: number;
             tenant: string;
@@ -3961,17 +3985,12 @@ export interface components {
             reason: string | null;
             receiver: string;
             /**
-             * Format: date-time
-             * @description When the receiver first accepted the alert.
-             */
-            sent_at: string | null;
-            /**
              * Format: double
-             * @description Seconds since then.
+             * @description Seconds since the receiver first accepted the alert. Reset by a restart.
              */
             sent_seconds_ago: number | null;
             /**
-             * @description `unsent` while the alert is pending, and if it was silenced before it could be sent.
+             * @description `unsent` while the alert is pending or silenced, and after a restart until its rule is evaluated.
              * @enum {string}
              */
             state: "sent" | "waiting" | "failing" | "refused" | "unsent";
@@ -4036,6 +4055,21 @@ export interface components {
             limits: unknown;
             pattern_ingester_enabled: boolean;
             version: string;
+        };
+        /** @description How many of a tenant's records some rules would drop. */
+        DroppedShare: {
+            /**
+             * Format: uint64
+             * @description Those of them that the rules would drop, estimated from the sample.
+             */
+            dropped: number;
+            /** @description `logs` or `spans`. */
+            signal: string;
+            /**
+             * Format: uint64
+             * @description All stored records in the range.
+             */
+            stored: number;
         };
         DurationBucket: {
             /** @description The span count of each duration class. */
@@ -4177,11 +4211,6 @@ export interface components {
              * @default []
              */
             absent: components["schemas"]["ExceptionDecision"][];
-            /**
-             * @description The name under which the caller's decisions are saved; `null` if it has no credentials.
-             * @default null
-             */
-            caller: string | null;
             /**
              * @description How many groups of the range are in each state, whichever `state` was asked for.
              * @default {
@@ -5440,6 +5469,38 @@ export interface components {
         Measurements: {
             measurements: components["schemas"]["Measurement"][];
         };
+        /** @description A matching log pattern or exception group. */
+        MessageHit: {
+            /**
+             * Format: uint64
+             * @description How often it occurs in the stored records of the request's environment.
+             */
+            count: number;
+            /**
+             * Format: date-time
+             * @description The end of that range, exclusive.
+             */
+            end: string;
+            /** @description The id of the exception group; null for a pattern. */
+            exception_id: string | null;
+            /** @description False when some word of `q` matches nothing in it. */
+            has_all_words: boolean;
+            /**
+             * Format: date-time
+             * @description The time of its last record.
+             */
+            last_seen: string;
+            /** @description The search for its records. */
+            query: components["schemas"]["NameQuery"];
+            service: string;
+            /**
+             * Format: date-time
+             * @description The start of a range that has all these records.
+             */
+            start: string;
+            /** @description The pattern, with `<_>` for what varies in it; or the type, the place and a message of the exception group. */
+            text: string;
+        };
         MetricMetadata: {
             help: string;
             type: string;
@@ -5490,10 +5551,14 @@ export interface components {
         };
         /** @description Matching names, best match first. */
         Names: {
-            /** @description Why names may be missing; null when none are. */
+            /** @description Why names or messages may be missing; null when none are. */
             cut_short: components["schemas"]["NamesCutShort"] | null;
             /** @description True when more names match. */
             has_more: boolean;
+            /** @description True when more messages match. */
+            has_more_messages: boolean;
+            /** @description The log patterns and exception groups that say roughly what `q` says, best match first. */
+            messages: components["schemas"]["MessageHit"][];
             /** @description The bridges whose topics or namespaces are missing, such as `queue-bridge shop`. */
             missing_bridges: string[];
             names: components["schemas"]["NameHit"][];
@@ -5558,53 +5623,6 @@ export interface components {
              */
             until: string | null;
         };
-        NewRule: {
-            /**
-             * Format: double
-             * @description The alert fires while the value is above this threshold. Set either `above` or `below`.
-             */
-            above: number | null;
-            /**
-             * Format: double
-             * @description The alert fires while the value is below this threshold.
-             */
-            below: number | null;
-            /**
-             * @description Limits PromQL to the series of this environment, and to those without one.
-             * @default
-             */
-            environment: string;
-            /**
-             * Format: uint16
-             * @description How long the value must be beyond the threshold before the alert fires.
-             * @default 0
-             */
-            for_minutes: number;
-            /** @description The alert name. */
-            name: string;
-            /**
-             * @description PromQL for `metrics`. Otherwise a search, whose matches are counted, or a search that ends in a `stats` with one
-             *     function.
-             */
-            q: string;
-            /**
-             * @description The `service` label of the alert.
-             * @default
-             */
-            service: string;
-            /** @enum {string} */
-            signal: "logs" | "spans" | "metrics";
-            /**
-             * @description The unit of the value and of the threshold.
-             * @default number
-             */
-            unit: components["schemas"]["ThresholdUnit"];
-            /**
-             * Format: uint16
-             * @description The period that a search covers; 5 by default. PromQL has its own ranges.
-             */
-            window_minutes: number | null;
-        };
         /** @description With `why=true`: why nothing was found. */
         Nothing: {
             /** @description Problems of senders that may be the reason. */
@@ -5628,6 +5646,8 @@ export interface components {
             unknown_fields: components["schemas"]["UnknownField"][];
             /** @description If each condition matches alone: the query without each of them. */
             without: components["schemas"]["Counted"][];
+            /** @description The words that the query looks for in texts. `/api/v1/names?kind=message` finds the messages that resemble them. */
+            words: string | null;
         };
         OperationFigures: {
             /** Format: uint64 */
@@ -6167,6 +6187,17 @@ export interface components {
             /** @description 32 hexadecimal digits. */
             trace_id?: string;
         };
+        /** @description Records by what became of them. The others are in flight. */
+        RecordTotals: {
+            /** Format: uint64 */
+            dropped: number;
+            /** Format: uint64 */
+            received: number;
+            /** Format: uint64 */
+            rejected: number;
+            /** Format: uint64 */
+            stored: number;
+        };
         RefusedAlert: {
             annotations: {
                 [key: string]: string;
@@ -6490,6 +6521,8 @@ export interface components {
              *     of the kept ones. Absent otherwise.
              */
             sampled?: boolean;
+            /** @description What the rules would drop of each signal that they apply to. */
+            shares: components["schemas"]["DroppedShare"][];
             /**
              * Format: uint64
              * @description The even sample of them that the rules were tried on.
@@ -6548,18 +6581,32 @@ export interface components {
             /** @description The use over time; empty if it is not measured. */
             values: (number | null)[];
         };
-        SavedRuleDefinition: {
-            rule: components["schemas"]["NewRule"];
-            /** Format: date-time */
-            saved_at: string;
+        /** @description The ingestion rules that a tenant has saved. */
+        SavedIngestionRules: {
+            /** @description Whether the caller has the scope `admin`, which changes need. */
+            may_change: boolean;
+            /** @description In the order in which they run, after the rules of the file. */
+            saved: components["schemas"]["SavedRuleSet"][];
+            /** @description The caller's tenant, which is the only one that they apply to. */
+            tenant: string;
         };
         SavedRuleFile: {
             /** @description The receivers that would get the alert of a rule with this name and service. */
             receivers: string[];
-            /** @description All saved rules, as `/api/v1/rules/saved/change` takes them. */
-            rules: components["schemas"]["SavedRuleDefinition"][];
             /** @description All saved rules as a rule file. */
             yaml: string;
+        };
+        /** @description Ingestion rules that were saved together. */
+        SavedRuleSet: {
+            /** @description Who saved them; empty where callers have no credentials. */
+            by: string;
+            /** @description Stands for this version of the rules. It changes when they are replaced. */
+            id: string;
+            names: string[];
+            /** @description Their text, as in a file of ingestion rules. */
+            rules: string;
+            /** Format: date-time */
+            saved_at: string;
         };
         /** @description Records, newest first. */
         SearchAnswer: {
@@ -6979,11 +7026,6 @@ export interface components {
             /** @description The ID of the matching silence that expires last. */
             silence: string | null;
             /**
-             * @description The IDs of all active and scheduled silences that match it. Empty with `brief`.
-             * @default []
-             */
-            silences: string[];
-            /**
              * Format: date-time
              * @description When it fired, or else when it became pending.
              */
@@ -7041,11 +7083,6 @@ export interface components {
              * @enum {string}
              */
             signal: "metrics" | "logql" | "logs" | "spans";
-            /**
-             * @description The IDs of the active and scheduled silences that match its name and its own labels.
-             * @default []
-             */
-            silences: string[];
             /**
              * Format: double
              * @description The window of a search rule.
@@ -7256,7 +7293,7 @@ export interface components {
             requests: number;
             /**
              * Format: date-time
-             * @description The start of the first minute with requests.
+             * @description The start of the first hour with requests.
              */
             since: string;
         };
@@ -7299,11 +7336,6 @@ export interface components {
             environment: string | null;
             /** @description Why its figures could not be computed, or one of its rules failed. */
             error: string | null;
-            /**
-             * @description Whether the name is the one that is derived from the other fields.
-             * @default false
-             */
-            has_default_name: boolean;
             /** @description The stored requests are still being counted. Repeat the request to continue. */
             is_counting: boolean;
             /** @description The threshold of a latency SLO, such as `300ms`; `null` for an availability SLO. */
@@ -7722,11 +7754,6 @@ export interface components {
             /** @description In the order of the configuration. */
             results: components["schemas"]["TestResult"][];
         };
-        /**
-         * @description The unit of a rule's value and of its threshold.
-         * @enum {string}
-         */
-        ThresholdUnit: "number" | "seconds" | "bytes" | "ratio" | "cores";
         Trace: {
             cut_short: components["schemas"]["CutShortReason"];
             /** @description The oldest log records are missing. */
@@ -7847,10 +7874,7 @@ export interface components {
             faults: components["schemas"]["Fault"][];
             /** @description The `id` of that finding. */
             finding: string;
-            /**
-             * @description The label `incident` of its alert. An incident that comes back within 30 minutes keeps its id. Each earlier
-             *     occurrence is listed too, with `~` and a number after that id.
-             */
+            /** @description The label `incident` of its alert. An incident that comes back within 30 minutes keeps its id. */
             id: string;
             /** @description The labels of its latest alert. */
             labels: {
@@ -7907,7 +7931,7 @@ export interface components {
             query: string;
             /** Format: uint64 */
             records: number;
-            /** @description A file of ingestion rules that keeps a tenth of them. */
+            /** @description A file of ingestion rules that keeps a tenth of them, in this tenant only. */
             rule: string;
             service: string;
             /** @description `logs` or `spans`. */
@@ -8736,6 +8760,8 @@ export interface operations {
             query?: {
                 /** @description Maximum number of keys: up to 100, and 10 by default. */
                 limit?: string;
+                /** @description With `escaped`, `\xNN` stands for one byte in the keys of the request and the response. */
+                names?: string;
             };
             header?: never;
             path: {
@@ -8770,6 +8796,8 @@ export interface operations {
                 key?: string;
                 /** @description The number of the database. */
                 database?: string;
+                /** @description With `escaped`, `\xNN` stands for one byte in the keys of the request and the response. */
+                names?: string;
             };
             header?: never;
             path: {
@@ -8804,6 +8832,8 @@ export interface operations {
                 key?: string;
                 /** @description The number of the database. */
                 database?: string;
+                /** @description With `escaped`, `\xNN` stands for one byte in the keys of the request and the response. */
+                names?: string;
             };
             header?: never;
             path: {
@@ -8840,6 +8870,8 @@ export interface operations {
                 database?: string;
                 /** @description The `cursor` of the previous response. */
                 cursor?: string;
+                /** @description With `escaped`, `\xNN` stands for one byte in the keys of the request and the response. */
+                names?: string;
             };
             header?: never;
             path: {
@@ -9215,11 +9247,6 @@ export interface operations {
                     };
                     /** @description The time range of a new dashboard; `1h` by default. */
                     since?: string | null;
-                    /**
-                     * @description With `new`, a name that is taken is refused. With `existing`, no dashboard is created.
-                     * @enum {string}
-                     */
-                    target?: "any" | "new" | "existing";
                 };
             };
         };
@@ -10127,41 +10154,6 @@ export interface operations {
             503: components["responses"]["Error"];
         };
     };
-    reopen_incident: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": {
-                    /** @description The author. With authentication, the name of the credential is used instead. */
-                    by?: string | null;
-                    id: string;
-                };
-            };
-        };
-        responses: {
-            /** @description The change is durable. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["IncidentId"];
-                };
-            };
-            400: components["responses"]["Error"];
-            401: components["responses"]["Error"];
-            403: components["responses"]["Error"];
-            404: components["responses"]["Error"];
-            413: components["responses"]["Error"];
-            500: components["responses"]["Error"];
-            503: components["responses"]["Error"];
-        };
-    };
     unacknowledge_incident: {
         parameters: {
             query?: never;
@@ -10460,6 +10452,99 @@ export interface operations {
             };
             401: components["responses"]["Error"];
             403: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_saved_ingestion_rules: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The rules, in their order. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SavedIngestionRules"];
+                };
+            };
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    save_ingestion_rules: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /** @description The id of the saved rules whose place these take. */
+                    replaces?: string | null;
+                    /** @description The text of a file of ingestion rules. `tenants` may name only the caller's tenant. */
+                    rules: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The rules as they were saved. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SavedRuleSet"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    remove_saved_ingestion_rules: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    id: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The rules that were removed. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SavedRuleSet"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            500: components["responses"]["Error"];
             503: components["responses"]["Error"];
         };
     };
@@ -11726,9 +11811,12 @@ export interface operations {
     find_names: {
         parameters: {
             query?: {
-                /** @description Only these kinds, separated by commas: `service`, `operation`, `metric`, `topic`, `namespace`, `field`, `value`. */
+                /**
+                 * @description Only these kinds, separated by commas: `service`, `operation`, `metric`, `topic`, `namespace`, `field`, `value`,
+                 *     `message`.
+                 */
                 kind?: string;
-                /** @description Maximum number of names, from 1 to 500; 20 by default. */
+                /** @description Maximum number of names, from 1 to 500; 20 by default. It also limits messages, of which there are at most 20. */
                 limit?: string;
                 /** @description Only the values of this field, the operations of this service, or the names of this bridge. */
                 parent?: string;
@@ -11743,7 +11831,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The names that match, best first. */
+            /** @description The names and messages that match, best first. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -12645,10 +12733,9 @@ export interface operations {
                     signal: "logs" | "spans" | "metrics";
                     /**
                      * @description The unit of the value and of the threshold.
-                     * @default number
                      * @enum {string}
                      */
-                    unit?: "number" | "seconds" | "bytes" | "ratio" | "cores";
+                    unit?: "number" | "seconds" | "bytes" | "ratio";
                     /**
                      * Format: uint16
                      * @description The period that a search covers; 5 by default. PromQL has its own ranges.
@@ -12659,94 +12746,6 @@ export interface operations {
         };
         responses: {
             /** @description The rule is saved. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["RuleName"];
-                };
-            };
-            400: components["responses"]["Error"];
-            401: components["responses"]["Error"];
-            403: components["responses"]["Error"];
-            404: components["responses"]["Error"];
-            413: components["responses"]["Error"];
-            500: components["responses"]["Error"];
-            503: components["responses"]["Error"];
-        };
-    };
-    change_saved_rule: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": {
-                    /** @description The name that the rule has. */
-                    name: string;
-                    /** @description The whole new rule. */
-                    rule: {
-                        /**
-                         * Format: double
-                         * @description The alert fires while the value is above this threshold. Set either `above` or `below`.
-                         */
-                        above?: number | null;
-                        /**
-                         * Format: double
-                         * @description The alert fires while the value is below this threshold.
-                         */
-                        below?: number | null;
-                        /**
-                         * @description Limits PromQL to the series of this environment, and to those without one.
-                         * @default
-                         */
-                        environment?: string;
-                        /**
-                         * Format: uint16
-                         * @description How long the value must be beyond the threshold before the alert fires.
-                         * @default 0
-                         */
-                        for_minutes?: number;
-                        /** @description The alert name. */
-                        name: string;
-                        /**
-                         * @description PromQL for `metrics`. Otherwise a search, whose matches are counted, or a search that ends in a `stats` with one
-                         *     function.
-                         */
-                        q: string;
-                        /**
-                         * @description The `service` label of the alert.
-                         * @default
-                         */
-                        service?: string;
-                        /** @enum {string} */
-                        signal: "logs" | "spans" | "metrics";
-                        /**
-                         * @description The unit of the value and of the threshold.
-                         * @default number
-                         * @enum {string}
-                         */
-                        unit?: "number" | "seconds" | "bytes" | "ratio" | "cores";
-                        /**
-                         * Format: uint16
-                         * @description The period that a search covers; 5 by default. PromQL has its own ranges.
-                         */
-                        window_minutes?: number | null;
-                    };
-                    /**
-                     * Format: date-time
-                     * @description Changes the rule only if it still has this `saved_at`. Otherwise the error has the code `conflict`.
-                     */
-                    saved_at?: string | null;
-                };
-            };
-        };
-        responses: {
-            /** @description The rule is changed. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -12811,10 +12810,9 @@ export interface operations {
                     signal: "logs" | "spans" | "metrics";
                     /**
                      * @description The unit of the value and of the threshold.
-                     * @default number
                      * @enum {string}
                      */
-                    unit?: "number" | "seconds" | "bytes" | "ratio" | "cores";
+                    unit?: "number" | "seconds" | "bytes" | "ratio";
                     /**
                      * Format: uint16
                      * @description The period that a search covers; 5 by default. PromQL has its own ranges.
@@ -12857,7 +12855,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description The rule is removed. Its alerts end, and say why. */
+            /** @description The rule is removed, and its alert is resolved. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -13528,8 +13526,6 @@ export interface operations {
                 "application/json": {
                     /** @description Counts only the requests in this deployment environment. */
                     environment?: string | null;
-                    /** @description The name of a saved SLO that this one takes the place of, even under another name. */
-                    instead_of?: string | null;
                     /** @description With a threshold such as `300ms`, a request is bad if it takes longer. Without one, it is bad if it fails. */
                     latency?: string | null;
                     /** @description Derived from the other fields by default. */
