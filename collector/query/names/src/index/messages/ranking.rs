@@ -52,6 +52,16 @@ struct Tally {
     has_text_match: bool,
 }
 
+impl Tally {
+    /// Returns 0 for a document that does not match. `total_weight` is that of all words of the query.
+    fn final_score(&self, document: &Document, total_weight: f32) -> f32 {
+        if !self.has_text_match || self.coverage < COVERAGE_MIN * total_weight {
+            return 0.0;
+        }
+        self.score / (1.0 + LENGTH_PENALTY * document.word_count.min(LENGTH_WORDS_MAX) as f32)
+    }
+}
+
 /// Finds the best documents for a text.
 pub(super) fn rank<'a>(
     segments: &'a [Segment],
@@ -67,20 +77,27 @@ pub(super) fn rank<'a>(
         add_word(segments, word, &mut tallies)?;
     }
     let total_weight: f32 = words.iter().map(|word| word.weight).sum();
+    let documents = || segments.iter().flat_map(|segment| &segment.documents).zip(&tallies);
+    // Counting the records of a document costs far more than its score, so it comes last in both passes.
+    let mut top_score = 0.0;
+    for (document, tally) in documents() {
+        let score = tally.final_score(document, total_weight);
+        if score > top_score && catalog.occurrences(&document.wordings).count > 0 {
+            top_score = score;
+        }
+    }
     let mut best = Vec::new();
-    for (document, tally) in segments.iter().flat_map(|segment| &segment.documents).zip(tallies) {
-        if !tally.has_text_match || tally.coverage < COVERAGE_MIN * total_weight {
+    for (document, tally) in documents() {
+        let score = tally.final_score(document, total_weight);
+        if score == 0.0 || score < SCORE_SHARE_MIN * top_score {
             continue;
         }
         let count = catalog.occurrences(&document.wordings).count;
         if count > 0 {
-            let score = tally.score / (1.0 + LENGTH_PENALTY * document.word_count.min(LENGTH_WORDS_MAX) as f32);
             let has_all_words = total_weight - tally.matched_weight < MISSING_WEIGHT_MAX;
             best.push(Candidate { document, has_all_words, score, count });
         }
     }
-    let top_score = best.iter().map(|candidate| candidate.score).fold(0.0, f32::max);
-    best.retain(|candidate| candidate.score >= SCORE_SHARE_MIN * top_score);
     let has_more = best.len() > MESSAGE_CANDIDATES_MAX;
     if has_more {
         best.select_nth_unstable_by(MESSAGE_CANDIDATES_MAX, best_first);

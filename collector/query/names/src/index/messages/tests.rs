@@ -223,7 +223,10 @@ fn at_the_memory_limit_the_oldest_messages_are_left_out_and_the_result_says_so()
 
 mod suite_limits {
     use super::*;
-    use std::time::Instant;
+
+    fn cpu_time() -> Duration {
+        service::telemetry::thread_cpu_time().unwrap()
+    }
 
     #[test]
     #[ignore = "suite limits"]
@@ -233,20 +236,20 @@ mod suite_limits {
         for start in (0..50_000).step_by(5_000) {
             logs.append_lines(&format!("service-{}", word(start)), distinct_lines(start..start + 5_000));
         }
-        let started = Instant::now();
+        let started = cpu_time();
         assert!(!logs.search_in(None, "").is_truncated);
-        println!("indexing took {:?}", started.elapsed());
+        println!("indexing took {:?}", cpu_time() - started);
         assert_eq!(logs.names.messages[0].segments[0].documents.len(), 50_000);
 
         let typed = format!("reqeust failure for {} while conecting to {}", word(4_711), word(4_711 * 7 + 1));
         let mut slowest = Duration::ZERO;
         for end in 1..=typed.len() {
-            // The search runs on this thread alone, so its fastest run is its processor time. A new pattern arrives before each.
+            // A new pattern arrives before each run. The fastest run leaves out the rare merge of larger segments.
             let runs = [0, 1, 2].map(|run| {
                 logs.append_lines("web", [format!("{} arrived", word(60_000 + 3 * end + run))]);
-                let started = Instant::now();
+                let started = cpu_time();
                 logs.search_in(None, &typed[..end]);
-                started.elapsed()
+                cpu_time() - started
             });
             slowest = slowest.max(runs.into_iter().min().unwrap());
         }

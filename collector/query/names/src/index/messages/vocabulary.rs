@@ -126,13 +126,18 @@ impl Vocabulary {
         let typos_max = if text.len() < TWO_TYPOS_BYTES_MIN { 1 } else { 2 };
         let letters = letter_set(text);
         for entry in &self.entries {
-            // One error adds at most one letter to the set, and removes at most one.
-            let differing_letters =
-                (entry.letters & !letters).count_ones().max((letters & !entry.letters).count_ones());
-            if differing_letters as usize > typos_max || (entry.end - entry.start).abs_diff(text.len()) > typos_max {
+            // One error changes the length by one at most. It adds at most one letter to the set, and removes at most one.
+            if (entry.end - entry.start).abs_diff(text.len()) > typos_max
+                || has_more_bits(entry.letters & !letters, typos_max)
+                || has_more_bits(letters & !entry.letters, typos_max)
+            {
                 continue;
             }
             let term = self.term(entry);
+            // A word that is wrong at both ends is more likely another word.
+            if term.bytes().next() != text.bytes().next() && term.bytes().next_back() != text.bytes().next_back() {
+                continue;
+            }
             match strsim::osa_distance(text, term) {
                 1 => similar.push((term, TYPO_QUALITY)),
                 2 if typos_max == 2 => similar.push((term, TWO_TYPOS_QUALITY)),
@@ -145,6 +150,14 @@ impl Vocabulary {
 /// The more of the longer text the prefix covers, the better it matches.
 fn prefix_quality(prefix: &str, whole: &str) -> f32 {
     0.5 + 0.4 * prefix.len() as f32 / whole.len() as f32
+}
+
+/// Is faster than `count_ones`, for which the default target has no instruction.
+fn has_more_bits(mut bits: u64, count: usize) -> bool {
+    for _ in 0..count {
+        bits &= bits.wrapping_sub(1);
+    }
+    bits != 0
 }
 
 /// One bit for each letter of ASCII. Other bytes share those bits.
