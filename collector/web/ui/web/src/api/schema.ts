@@ -998,6 +998,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/incidents/reopen": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Reopens an incident that was closed without a recovery
+         * @description Receivers are notified again, and the incident stays open until its recovery is seen.
+         */
+        post: operations["reopen_incident"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/incidents/unacknowledge": {
         parameters: {
             query?: never;
@@ -1881,6 +1901,26 @@ export interface paths {
          * @description The rule is durable before the response is sent, and is evaluated from then on.
          */
         post: operations["save_rule"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/rules/saved/change": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Changes a saved rule
+         * @description Its alerts keep firing if they meet the new condition. Another name or other labels make new alerts.
+         */
+        post: operations["change_saved_rule"];
         delete?: never;
         options?: never;
         head?: never;
@@ -3985,12 +4025,17 @@ export interface components {
             reason: string | null;
             receiver: string;
             /**
+             * Format: date-time
+             * @description When the receiver first accepted the alert.
+             */
+            sent_at: string | null;
+            /**
              * Format: double
-             * @description Seconds since the receiver first accepted the alert. Reset by a restart.
+             * @description Seconds since then.
              */
             sent_seconds_ago: number | null;
             /**
-             * @description `unsent` while the alert is pending or silenced, and after a restart until its rule is evaluated.
+             * @description `unsent` while the alert is pending, and if it was silenced before it could be sent.
              * @enum {string}
              */
             state: "sent" | "waiting" | "failing" | "refused" | "unsent";
@@ -4211,6 +4256,11 @@ export interface components {
              * @default []
              */
             absent: components["schemas"]["ExceptionDecision"][];
+            /**
+             * @description The name under which the caller's decisions are saved; `null` if it has no credentials.
+             * @default null
+             */
+            caller: string | null;
             /**
              * @description How many groups of the range are in each state, whichever `state` was asked for.
              * @default {
@@ -5623,6 +5673,53 @@ export interface components {
              */
             until: string | null;
         };
+        NewRule: {
+            /**
+             * Format: double
+             * @description The alert fires while the value is above this threshold. Set either `above` or `below`.
+             */
+            above: number | null;
+            /**
+             * Format: double
+             * @description The alert fires while the value is below this threshold.
+             */
+            below: number | null;
+            /**
+             * @description Limits PromQL to the series of this environment, and to those without one.
+             * @default
+             */
+            environment: string;
+            /**
+             * Format: uint16
+             * @description How long the value must be beyond the threshold before the alert fires.
+             * @default 0
+             */
+            for_minutes: number;
+            /** @description The alert name. */
+            name: string;
+            /**
+             * @description PromQL for `metrics`. Otherwise a search, whose matches are counted, or a search that ends in a `stats` with one
+             *     function.
+             */
+            q: string;
+            /**
+             * @description The `service` label of the alert.
+             * @default
+             */
+            service: string;
+            /** @enum {string} */
+            signal: "logs" | "spans" | "metrics";
+            /**
+             * @description The unit of the value and of the threshold.
+             * @default number
+             */
+            unit: components["schemas"]["ThresholdUnit"];
+            /**
+             * Format: uint16
+             * @description The period that a search covers; 5 by default. PromQL has its own ranges.
+             */
+            window_minutes: number | null;
+        };
         /** @description With `why=true`: why nothing was found. */
         Nothing: {
             /** @description Problems of senders that may be the reason. */
@@ -6590,9 +6687,16 @@ export interface components {
             /** @description The caller's tenant, which is the only one that they apply to. */
             tenant: string;
         };
+        SavedRuleDefinition: {
+            rule: components["schemas"]["NewRule"];
+            /** Format: date-time */
+            saved_at: string;
+        };
         SavedRuleFile: {
             /** @description The receivers that would get the alert of a rule with this name and service. */
             receivers: string[];
+            /** @description All saved rules, as `/api/v1/rules/saved/change` takes them. */
+            rules: components["schemas"]["SavedRuleDefinition"][];
             /** @description All saved rules as a rule file. */
             yaml: string;
         };
@@ -7026,6 +7130,11 @@ export interface components {
             /** @description The ID of the matching silence that expires last. */
             silence: string | null;
             /**
+             * @description The IDs of all active and scheduled silences that match it. Empty with `brief`.
+             * @default []
+             */
+            silences: string[];
+            /**
              * Format: date-time
              * @description When it fired, or else when it became pending.
              */
@@ -7083,6 +7192,11 @@ export interface components {
              * @enum {string}
              */
             signal: "metrics" | "logql" | "logs" | "spans";
+            /**
+             * @description The IDs of the active and scheduled silences that match its name and its own labels.
+             * @default []
+             */
+            silences: string[];
             /**
              * Format: double
              * @description The window of a search rule.
@@ -7293,7 +7407,7 @@ export interface components {
             requests: number;
             /**
              * Format: date-time
-             * @description The start of the first hour with requests.
+             * @description The start of the first minute with requests.
              */
             since: string;
         };
@@ -7336,6 +7450,11 @@ export interface components {
             environment: string | null;
             /** @description Why its figures could not be computed, or one of its rules failed. */
             error: string | null;
+            /**
+             * @description Whether the name is the one that is derived from the other fields.
+             * @default false
+             */
+            has_default_name: boolean;
             /** @description The stored requests are still being counted. Repeat the request to continue. */
             is_counting: boolean;
             /** @description The threshold of a latency SLO, such as `300ms`; `null` for an availability SLO. */
@@ -7754,6 +7873,11 @@ export interface components {
             /** @description In the order of the configuration. */
             results: components["schemas"]["TestResult"][];
         };
+        /**
+         * @description The unit of a rule's value and of its threshold.
+         * @enum {string}
+         */
+        ThresholdUnit: "number" | "seconds" | "bytes" | "ratio" | "cores";
         Trace: {
             cut_short: components["schemas"]["CutShortReason"];
             /** @description The oldest log records are missing. */
@@ -7874,7 +7998,10 @@ export interface components {
             faults: components["schemas"]["Fault"][];
             /** @description The `id` of that finding. */
             finding: string;
-            /** @description The label `incident` of its alert. An incident that comes back within 30 minutes keeps its id. */
+            /**
+             * @description The label `incident` of its alert. An incident that comes back within 30 minutes keeps its id. Each earlier
+             *     occurrence is listed too, with `~` and a number after that id.
+             */
             id: string;
             /** @description The labels of its latest alert. */
             labels: {
@@ -9247,6 +9374,11 @@ export interface operations {
                     };
                     /** @description The time range of a new dashboard; `1h` by default. */
                     since?: string | null;
+                    /**
+                     * @description With `new`, a name that is taken is refused. With `existing`, no dashboard is created.
+                     * @enum {string}
+                     */
+                    target?: "any" | "new" | "existing";
                 };
             };
         };
@@ -10132,6 +10264,41 @@ export interface operations {
                     id: string;
                     /** @description Plain text of up to 2,000 characters, which may have several lines. */
                     text: string;
+                };
+            };
+        };
+        responses: {
+            /** @description The change is durable. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["IncidentId"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    reopen_incident: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /** @description The author. With authentication, the name of the credential is used instead. */
+                    by?: string | null;
+                    id: string;
                 };
             };
         };
@@ -12733,9 +12900,10 @@ export interface operations {
                     signal: "logs" | "spans" | "metrics";
                     /**
                      * @description The unit of the value and of the threshold.
+                     * @default number
                      * @enum {string}
                      */
-                    unit?: "number" | "seconds" | "bytes" | "ratio";
+                    unit?: "number" | "seconds" | "bytes" | "ratio" | "cores";
                     /**
                      * Format: uint16
                      * @description The period that a search covers; 5 by default. PromQL has its own ranges.
@@ -12746,6 +12914,94 @@ export interface operations {
         };
         responses: {
             /** @description The rule is saved. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RuleName"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            404: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            500: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    change_saved_rule: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": {
+                    /** @description The name that the rule has. */
+                    name: string;
+                    /** @description The whole new rule. */
+                    rule: {
+                        /**
+                         * Format: double
+                         * @description The alert fires while the value is above this threshold. Set either `above` or `below`.
+                         */
+                        above?: number | null;
+                        /**
+                         * Format: double
+                         * @description The alert fires while the value is below this threshold.
+                         */
+                        below?: number | null;
+                        /**
+                         * @description Limits PromQL to the series of this environment, and to those without one.
+                         * @default
+                         */
+                        environment?: string;
+                        /**
+                         * Format: uint16
+                         * @description How long the value must be beyond the threshold before the alert fires.
+                         * @default 0
+                         */
+                        for_minutes?: number;
+                        /** @description The alert name. */
+                        name: string;
+                        /**
+                         * @description PromQL for `metrics`. Otherwise a search, whose matches are counted, or a search that ends in a `stats` with one
+                         *     function.
+                         */
+                        q: string;
+                        /**
+                         * @description The `service` label of the alert.
+                         * @default
+                         */
+                        service?: string;
+                        /** @enum {string} */
+                        signal: "logs" | "spans" | "metrics";
+                        /**
+                         * @description The unit of the value and of the threshold.
+                         * @default number
+                         * @enum {string}
+                         */
+                        unit?: "number" | "seconds" | "bytes" | "ratio" | "cores";
+                        /**
+                         * Format: uint16
+                         * @description The period that a search covers; 5 by default. PromQL has its own ranges.
+                         */
+                        window_minutes?: number | null;
+                    };
+                    /**
+                     * Format: date-time
+                     * @description Changes the rule only if it still has this `saved_at`. Otherwise the error has the code `conflict`.
+                     */
+                    saved_at?: string | null;
+                };
+            };
+        };
+        responses: {
+            /** @description The rule is changed. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -12810,9 +13066,10 @@ export interface operations {
                     signal: "logs" | "spans" | "metrics";
                     /**
                      * @description The unit of the value and of the threshold.
+                     * @default number
                      * @enum {string}
                      */
-                    unit?: "number" | "seconds" | "bytes" | "ratio";
+                    unit?: "number" | "seconds" | "bytes" | "ratio" | "cores";
                     /**
                      * Format: uint16
                      * @description The period that a search covers; 5 by default. PromQL has its own ranges.
@@ -12855,7 +13112,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description The rule is removed, and its alert is resolved. */
+            /** @description The rule is removed. Its alerts end, and say why. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -13526,6 +13783,8 @@ export interface operations {
                 "application/json": {
                     /** @description Counts only the requests in this deployment environment. */
                     environment?: string | null;
+                    /** @description The name of a saved SLO that this one takes the place of, even under another name. */
+                    instead_of?: string | null;
                     /** @description With a threshold such as `300ms`, a request is bad if it takes longer. Without one, it is bad if it fails. */
                     latency?: string | null;
                     /** @description Derived from the other fields by default. */
