@@ -1,1 +1,1 @@
-import{Dr as e}from"./shared.js";async function t(t){return e(`/ui/endpoints.json`,{},t)}export{t};
+import{Xr as e}from"./shared.js";async function t(t){return e(`/ui/endpoints.json`,{},t)}export{t};

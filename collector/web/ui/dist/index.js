@@ -1,1 +1,1 @@
-import{An as e,Gr as t,Jr as n,Rt as r,Vt as i,in as a,jt as o,on as s,ur as c}from"./shared.js";document.querySelector(`link[rel=icon]`)?.setAttribute(`href`,t(`/ui/mark.svg`)),r(),c(),s(),i(),a(),n(e(o,{}),document.body);
+import{Ft as e,Lt as t,Nr as n,Si as r,X as i,Xn as a,pt as o,ut as s,yi as c}from"./shared.js";document.querySelector(`link[rel=icon]`)?.setAttribute(`href`,c(`/ui/mark.svg`)),s(),n(),t(),o(),e(),r(a(i,{}),document.body);

@@ -1,1 +1,1 @@
-import{An as e,c as t,k as n,tt as r}from"./shared.js";function i({service:i,colour:a=t(i)}){return e(`a`,{class:a,href:n(i),title:r(i),children:r(i)})}export{i as t};
+import{E as e,Xn as t,Xt as n,a}from"./shared.js";function i({service:i,colour:r=a(i)}){return t(`a`,{class:r,href:e(i),title:n(i),children:n(i)})}export{i as t};

@@ -1,17 +1,17 @@
-import{An as e,Bt as t,Cn as C,Dt as w,Ft as i,Gn as a,It as o,Jn as s,Lt as c,Mt as l,Nt as u,Pn as d,Pt as f,Rr as p,Wn as m,Wr as h,dr as g,fr as _,gr as v,mr as y,qr as b}from"./shared.js";import{t as x}from"./copy-text.js";import{t as S}from"./endpoints.js";import{n,r,t as T}from"./refused2.js";var E=(e,t)=>e.has_credentials?t:``,D=(e,t=e.otlp_http)=>`export OTEL_EXPORTER_OTLP_ENDPOINT=«${t}»
+import{Gn as e,Lr as S,Or as T,Pr as E,Qn as w,Xn as a,at as o,ct as s,fi as c,ft as l,it as u,kr as d,lt as f,nt as p,ot as m,rt as h,st as g,vi as _,vr as v,xi as y,xn as b,zr as x}from"./shared.js";import{t}from"./copy-text.js";import{t as C}from"./endpoints.js";import{i,n,r,t as D}from"./refused2.js";var O=(e,S)=>e.has_credentials?S:``,k=(e,S=e.otlp_http)=>`export OTEL_EXPORTER_OTLP_ENDPOINT=«${S}»
 export OTEL_SERVICE_NAME=«checkout»
-${E(e,`export OTEL_EXPORTER_OTLP_HEADERS="authorization=Bearer%20«TOKEN»"
-`)}`,O=e=>new URL(e).hostname.replace(/^\[|\]$/g,``),k=e=>new URL(e).port||(e.startsWith(`https`)?`443`:`80`),A=e=>e.otlp_http.replace(`://`,`://${E(e,`outrigger:TOKEN@`)}`),j=e=>A(e)+(e.otlp_http===e.web?`/elasticsearch`:``),M=[{name:`curl`,text:e=>`curl «${e.otlp_http}»/v1/logs -H 'content-type: application/json' ${E(e,`-H 'authorization: Bearer «TOKEN»' `)}-d '{
+${O(e,`export OTEL_EXPORTER_OTLP_HEADERS="authorization=Bearer%20«TOKEN»"
+`)}`,A=e=>new URL(e).hostname.replace(/^\[|\]$/g,``),j=e=>new URL(e).port||(e.startsWith(`https`)?`443`:`80`),M=e=>e.otlp_http.replace(`://`,`://${O(e,`outrigger:TOKEN@`)}`),N=e=>M(e)+(e.otlp_http===e.web?`/elasticsearch`:``),P=[{name:`curl`,text:e=>`curl «${e.otlp_http}»/v1/logs -H 'content-type: application/json' ${O(e,`-H 'authorization: Bearer «TOKEN»' `)}-d '{
   "resourceLogs": [{
     "resource": {"attributes": [{"key": "service.name", "value": {"stringValue": "«checkout»"}}]},
     "scopeLogs": [{"logRecords": [{"severityText": "ERROR", "body": {"stringValue": "payment timeout after 30s"}}]}]
   }]
 }'`},{name:`files`,text:e=>`export OUTRIGGER_URL=«${e.web}»
-${E(e,`export OUTRIGGER_TOKEN_FILE=«token.txt»
+${O(e,`export OUTRIGGER_TOKEN_FILE=«token.txt»
 `)}
 outrigger send «app.log app.log.1.gz»
 outrigger send -f «/var/log/nginx/access.log»
-journalctl -f -o json | outrigger send -`},{name:`Go`,text:e=>`${D(e)}
+journalctl -f -o json | outrigger send -`},{name:`Go`,text:e=>`${k(e)}
 // Add these imports, and run: go mod tidy
 import (
   "go.opentelemetry.io/contrib/bridges/otelslog"
@@ -34,33 +34,33 @@ if err != nil { return err }
 provider := sdklog.NewLoggerProvider(sdklog.WithProcessor(sdklog.NewBatchProcessor(logs)))
 slog.SetDefault(otelslog.NewLogger("«checkout»", otelslog.WithLoggerProvider(provider)))
 
-return http.ListenAndServe("«:8080»", otelhttp.NewHandler(«mux», "«checkout»"))`},{name:`Java`,text:e=>`${D(e)}
+return http.ListenAndServe("«:8080»", otelhttp.NewHandler(«mux», "«checkout»"))`},{name:`Java`,text:e=>`${k(e)}
 curl -LO https://github.com/open-telemetry/opentelemetry-java-instrumentation/releases/latest/download/opentelemetry-javaagent.jar
-java -javaagent:opentelemetry-javaagent.jar -jar «server.jar»`},{name:`.NET`,text:e=>`${D(e,e.otlp_grpc)}
+java -javaagent:opentelemetry-javaagent.jar -jar «server.jar»`},{name:`.NET`,text:e=>`${k(e,e.otlp_grpc)}
 dotnet add package OpenTelemetry.Extensions.Hosting
 dotnet add package OpenTelemetry.Exporter.OpenTelemetryProtocol
 
-builder.Services.AddOpenTelemetry().UseOtlpExporter();`},{name:`Node.js`,text:e=>`${D(e)}export OTEL_LOGS_EXPORTER=otlp
+builder.Services.AddOpenTelemetry().UseOtlpExporter();`},{name:`Node.js`,text:e=>`${k(e)}export OTEL_LOGS_EXPORTER=otlp
 
 npm install @opentelemetry/api @opentelemetry/auto-instrumentations-node
 node --require @opentelemetry/auto-instrumentations-node/register «server.js»
 
 # An ES module (import) also needs the loader hook, or its spans have no routes:
 node --experimental-loader=@opentelemetry/instrumentation/hook.mjs \\
-  --require @opentelemetry/auto-instrumentations-node/register «server.mjs»`},{name:`Python`,text:e=>`${D(e)}export OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf
+  --require @opentelemetry/auto-instrumentations-node/register «server.mjs»`},{name:`Python`,text:e=>`${k(e)}export OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf
 export OTEL_PYTHON_LOG_CORRELATION=true
 
 pip install opentelemetry-distro opentelemetry-exporter-otlp
 pip install $(opentelemetry-bootstrap)
-opentelemetry-instrument python «server.py»`},{name:`Rust`,text:e=>`${D(e)}
+opentelemetry-instrument python «server.py»`},{name:`Rust`,text:e=>`${k(e)}
 cargo add opentelemetry_sdk opentelemetry-otlp opentelemetry-appender-tracing tracing-subscriber
 
 let exporter = opentelemetry_otlp::LogExporter::builder().with_http().build()?;
 let provider = SdkLoggerProvider::builder().with_batch_exporter(exporter).build();
 tracing_subscriber::registry().with(OpenTelemetryTracingBridge::new(&provider)).init();`},{name:`Elasticsearch`,collects:!0,text:e=>`# The URL for any client that writes with _bulk:
-«${j(e)}»
+«${N(e)}»
 
-curl «${j(e)}»/«checkout»/_doc -H 'content-type: application/json' \\
+curl «${N(e)}»/«checkout»/_doc -H 'content-type: application/json' \\
   -d '{"log.level": "error", "message": "payment timeout after 30s"}'`},{name:`Envoy`,collects:!0,text:e=>`access_log:
 - name: otlp
   typed_config:
@@ -73,7 +73,7 @@ curl «${j(e)}»/«checkout»/_doc -H 'content-type: application/json' \\
 clusters:
 - name: outrigger
   type: STRICT_DNS
-  load_assignment: { cluster_name: outrigger, endpoints: [ { lb_endpoints: [ { endpoint: { address: { socket_address: { address: «${O(e.otlp_grpc)}», port_value: «${k(e.otlp_grpc)}» } } } } ] } ] }
+  load_assignment: { cluster_name: outrigger, endpoints: [ { lb_endpoints: [ { endpoint: { address: { socket_address: { address: «${A(e.otlp_grpc)}», port_value: «${j(e.otlp_grpc)}» } } } } ] } ] }
   typed_extension_protocol_options:
     envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
       "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
@@ -81,14 +81,14 @@ clusters:
   outputs:
     - name: opentelemetry
       match: '*'
-      host: «${O(e.otlp_http)}»
-      port: «${k(e.otlp_http)}»
+      host: «${A(e.otlp_http)}»
+      port: «${j(e.otlp_http)}»
       logs_uri: ${(e=>new URL(e).pathname.replace(/\/$/,``))(e.otlp_http)}/v1/logs${e.has_credentials?`
       header: Authorization Bearer «TOKEN»`:``}${e.otlp_http.startsWith(`https`)?`
       tls: on`:``}`},{name:`Loki`,collects:!0,text:e=>`// Grafana Alloy. Other clients take the same URL.
 loki.write "outrigger" {
   endpoint {
-    url = "«${e.otlp_http}»/loki/api/v1/push"${E(e,`
+    url = "«${e.otlp_http}»/loki/api/v1/push"${O(e,`
     bearer_token = "«TOKEN»"`)}
   }
 }`},{name:`OTel Collector`,collects:!0,text:e=>`exporters:
@@ -111,5 +111,5 @@ collector:
   syslog: [{ protocol: tcp, listen: "0.0.0.0:5514", allow: [«10.0.0.0/8»] }]
 
 # /etc/rsyslog.d/outrigger.conf
-action(type="omfwd" target="«${O(e.otlp_http)}»" port="5514" protocol="tcp" template="RSYSLOG_SyslogProtocol23Format")`},{name:`Zipkin`,collects:!0,text:e=>`# The URL for any Zipkin reporter:
-«${A(e)}»/api/v2/spans`}],N=1e3,P=a({en:{title:`No data received yet`,then:`Send a log record and it will appear here.`,demo:`For sample data, run`,another:`Add a service`,already:`Existing agents`,files:`Log files`,records:`log records`,spans:`spans`,listening:(e,t)=>`listening on ${e} (gRPC) and ${t} (HTTP)`,since:`page opened`,refused:e=>`${m(e,`request`)} refused`,mend:`causes and fixes`,credential:`Senders need a token with the ingest scope:`},ko:{title:`아직 수신한 데이터가 없습니다`,then:`로그를 전송하면 여기에 바로 표시됩니다.`,demo:`샘플 데이터로 시작하려면 실행하세요:`,another:`서비스 추가`,already:`기존 에이전트 연동`,files:`로그 파일`,records:`로그 레코드`,spans:`스팬`,listening:(e,t)=>`${e} (gRPC), ${t} (HTTP)에서 수신 대기 중`,since:`페이지를 연 시각`,refused:e=>`거부된 요청 ${e}건`,mend:`원인과 해결 방법`,credential:`클라이언트에는 ingest 권한이 있는 토큰이 필요합니다:`}}),F=Date.now();function I(){t(P().title);let a=s(`endpoints`,S),m=s(`received`,async e=>{let[t,C,w]=await Promise.all([u(e),r(e),o(e)]);return{ledger:t,refused:C,shared:w,at:Date.now()}}),x=m.value?f(m.value.ledger):new Map,E=m.value?c(x,m.value.shared):x,D=[...E.values()].reduce((e,t)=>e+t,0),O=p(null);m.value&&(O.current??=D===0),h(()=>{if(D>0&&O.current){g(_(l(E),{since:`15m`}),`replace`);return}let e=setTimeout(m.again,N);return()=>clearTimeout(e)},[m.value,m.error]);let k=M.find(e=>e.name===v(`from`))??M.find(e=>e.name===`curl`),A=m.value?n(i(m.value.ledger.accounts),m.value.refused):[],j=e=>new URL(e).port,I=t=>e(`li`,{children:e(`a`,{href:y({from:t.name}),"aria-current":t===k?`true`:void 0,children:t.name===`files`?P().files:t.name})},t.name);return e(b,{children:[e(`div`,{class:`finding`,children:[e(`h1`,{children:D>0?P().another:P().title}),D===0&&e(`p`,{children:[P().then,` `,P().demo,` `,e(`code`,{children:`outrigger demo`})]})]}),e(`div`,{class:`send`,children:[e(`ul`,{class:`from`,children:[M.filter(e=>!e.collects).map(I),e(`li`,{children:e(`small`,{children:P().already})}),M.filter(e=>e.collects).map(I)]}),e(`section`,{children:[a.error&&e(C,{error:a.error,again:a.again}),a.value&&k&&e(L,{marked:k.text(a.value)}),a.value?.has_credentials&&e(`p`,{class:`remark`,children:[P().credential,` `,e(`code`,{children:`outrigger token new NAME --scope ingest`})]}),e(`div`,{class:`flat-chart`,children:[e(`p`,{children:[e(`span`,{children:[e(`b`,{children:w(x.get(`logs`)??0)}),` `,P().records]}),e(`span`,{children:[e(`b`,{children:w(x.get(`spans`)??x.get(`traces`)??0)}),` `,P().spans]}),a.value&&e(`span`,{children:P().listening(j(a.value.otlp_grpc),j(a.value.otlp_http))})]}),e(`div`,{}),e(`ol`,{children:[e(`li`,{children:[d(F),`, `,P().since]}),e(`li`,{children:d(m.value?.at??F)})]})]}),A.length>0&&e(`div`,{class:`refused`,children:[e(`h2`,{children:[P().refused(A.reduce((e,t)=>e+t.requests,0)),` `,e(`span`,{children:P().mend})]}),e(T,{causes:A})]})]})]})]})}function L({marked:t}){return e(`div`,{class:`query-bar`,children:[e(`pre`,{tabIndex:0,children:t.split(/«([^»]*)»/).map((t,C)=>C%2?e(`var`,{children:t},C):t)}),e(x,{value:t.replace(/[«»]/g,``)})]})}export{I as default};
+action(type="omfwd" target="«${A(e.otlp_http)}»" port="5514" protocol="tcp" template="RSYSLOG_SyslogProtocol23Format")`},{name:`Zipkin`,collects:!0,text:e=>`# The URL for any Zipkin reporter:
+«${M(e)}»/api/v2/spans`}],F=1e3,I=d({en:{title:`No data received yet`,then:`Send a log record and it will appear here.`,demo:`For sample data, run`,another:`Add a service`,already:`Existing agents`,files:`Log files`,records:`log records`,spans:`spans`,listening:(e,S)=>`listening on ${e} (gRPC) and ${S} (HTTP)`,since:`page opened`,refused:e=>`${T(e,`request`)} refused`,rejected:e=>`${T(e,`record`)} not stored`,mend:`causes and fixes`,credential:`Senders need a token with the ingest scope:`},ko:{title:`아직 수신한 데이터가 없습니다`,then:`로그를 전송하면 여기에 바로 표시됩니다.`,demo:`샘플 데이터로 시작하려면 실행하세요:`,another:`서비스 추가`,already:`기존 에이전트 연동`,files:`로그 파일`,records:`로그 레코드`,spans:`스팬`,listening:(e,S)=>`${e} (gRPC), ${S} (HTTP)에서 수신 대기 중`,since:`페이지를 연 시각`,refused:e=>`거부된 요청 ${e}건`,rejected:e=>`저장되지 않은 레코드 ${e}건`,mend:`원인과 해결 방법`,credential:`클라이언트에는 ingest 권한이 있는 토큰이 필요합니다:`}}),L=Date.now();function R(){l(I().title);let T=w(`endpoints`,C),d=c(null),t=w(`received`,async e=>{let[S,T,E]=await Promise.all([u(e),r(e),s(e)]),w=h(f(g(S),E));d.current??=w===`/welcome`;let a=d.current?await p(w,e):null;return{ledger:S,refused:T,hasData:w!==`/welcome`,onward:a,at:Date.now()}}),O=t.value?g(t.value.ledger):new Map,k=t.value?.hasData??!1;_(()=>{if(t.value?.onward){E(t.value.onward,`replace`);return}let e=setTimeout(t.again,F);return()=>clearTimeout(e)},[t.value,t.error]);let A=P.find(e=>e.name===x(`from`))??P.find(e=>e.name===`curl`),j=t.value?n(o(t.value.ledger.accounts),t.value.refused):[],M=m(t.value?.ledger.accounts??[]),N=e=>new URL(e).port,R=e=>a(`li`,{children:a(`a`,{href:S({from:e.name}),"aria-current":e===A?`true`:void 0,children:e.name===`files`?I().files:e.name})},e.name);return a(y,{children:[a(`div`,{class:`finding`,children:[a(`h1`,{children:k?I().another:I().title}),!k&&a(`p`,{children:[I().then,` `,I().demo,` `,a(`code`,{children:`outrigger demo`})]})]}),a(`div`,{class:`send`,children:[a(`ul`,{class:`from`,children:[P.filter(e=>!e.collects).map(R),a(`li`,{children:a(`small`,{children:I().already})}),P.filter(e=>e.collects).map(R)]}),a(`section`,{children:[T.error&&a(b,{error:T.error,again:T.again}),T.value&&A&&a(z,{marked:A.text(T.value)}),T.value?.has_credentials&&a(`p`,{class:`remark`,children:[I().credential,` `,a(`code`,{children:`outrigger token new NAME --scope ingest`})]}),a(`div`,{class:`flat-chart`,children:[a(`p`,{children:[a(`span`,{children:[a(`b`,{children:e(O.get(`logs`)??0)}),` `,I().records]}),a(`span`,{children:[a(`b`,{children:e(O.get(`spans`)??O.get(`traces`)??0)}),` `,I().spans]}),T.value&&a(`span`,{children:I().listening(N(T.value.otlp_grpc),N(T.value.otlp_http))})]}),a(`div`,{}),a(`ol`,{children:[a(`li`,{children:[v(L),`, `,I().since]}),a(`li`,{children:v(t.value?.at??L)})]})]}),M.map(([S,T])=>a(`p`,{class:`error-text`,role:`alert`,children:[a(`b`,{children:[I().rejected(e(T)),`: `,i(S)[0],`.`]}),` `,i(S)[1]]},S)),j.length>0&&a(`div`,{class:`refused`,children:[a(`h2`,{children:[I().refused(j.reduce((e,S)=>e+S.requests,0)),` `,a(`span`,{children:I().mend})]}),a(D,{causes:j})]})]})]})]})}function z({marked:e}){return a(`div`,{class:`query-bar`,children:[a(`pre`,{tabIndex:0,children:e.split(/«([^»]*)»/).map((e,S)=>S%2?a(`var`,{children:e},S):e)}),a(t,{value:e.replace(/[«»]/g,``)})]})}export{R as default};

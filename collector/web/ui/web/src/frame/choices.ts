@@ -5,7 +5,6 @@ import { patternText } from '../components/patterns';
 import { messageFacts, messageHref, messagePage, type Message, type Name } from '../lib/names';
 import { isQuery, phrase } from '../lib/query-syntax';
 import { traceIdIn } from '../lib/trace-id';
-import { carried } from './range';
 import { href, hrefOf, path } from './router';
 import { language } from './texts';
 import type { View } from './views';
@@ -80,7 +79,7 @@ function ofName({ kind, name, parent, help, metric_type, queries }: Name): Choic
     name,
     about: help ?? parent ?? metric_type ?? '',
     page,
-    address: href(page, { ...carried(), ...params }),
+    address: href(page, params),
   });
   if (kind === 'topic') return [choice('/queues', { bridge: parent, topic: name })];
   if (kind === 'namespace') return [choice('/caches', { bridge: parent, namespace: name })];
@@ -90,7 +89,7 @@ function ofName({ kind, name, parent, help, metric_type, queries }: Name): Choic
     '/metrics',
   ];
   const lists = queries.map(({ signal, q }) => choice(PAGES[signal] ?? '/logs', { q }));
-  const own = kind === 'service' ? [{ ...choice('/services', {}), address: hrefOf('/service', name, carried()) }] : [];
+  const own = kind === 'service' ? [{ ...choice('/services', {}), address: hrefOf('/service', name) }] : [];
   return [...own, ...lists].sort((a, b) => order.indexOf(a.page) - order.indexOf(b.page));
 }
 
@@ -98,7 +97,7 @@ function ofPages(typed: string): Choice[] {
   const isMeant = (name: string) => name.toLowerCase().startsWith(typed.toLowerCase());
   return pages.flatMap(({ path: page, name }) =>
     name && Object.values(name).some(isMeant)
-      ? [{ kind: 'page' as const, name: name[language.value], about: '', page: '', address: href(page, carried()) }]
+      ? [{ kind: 'page' as const, name: name[language.value], about: '', page: '', address: href(page) }]
       : [],
   );
 }
@@ -114,6 +113,6 @@ function search(typed: string): Choice {
     name: typed,
     about: '',
     page: '/logs',
-    address: href('/logs', { ...carried(), q: isQuery(typed) ? typed : phrase(typed) }),
+    address: href('/logs', { q: isQuery(typed) ? typed : phrase(typed) }),
   };
 }

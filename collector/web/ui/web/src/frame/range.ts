@@ -110,11 +110,6 @@ export function rangeParams({ start, end }: Range): { start: string; end: string
   return { start: new Date(start).toISOString(), end: new Date(end).toISOString() };
 }
 
-/** Parameters that go along to every other page, so that a link keeps the time that one looks at. */
-export function carried(): Changes {
-  return { since: param('since'), start: param('start'), end: param('end'), tz: param('tz') };
-}
-
 const HALF_HOUR_MS = 1_800_000;
 
 /** The range for a link from something that happened at a time of its own, such as a span: from half an hour before to half an hour after. */

@@ -5,7 +5,7 @@ import { get } from '../../api/client';
 import { isCut } from '../../api/missing';
 import { bytes, count, short } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
-import { rangeParams, carried, now, range, type Range } from '../../frame/range';
+import { rangeParams, now, range, type Range } from '../../frame/range';
 import { href } from '../../frame/router';
 import { useTitle } from '../../frame/title';
 import { plural, texts } from '../../frame/texts';
@@ -435,11 +435,7 @@ function Senders() {
           <tbody>
             {value.map(({ service, version, records, spans }) => {
               const link = (path: string, number: number) =>
-                number ? (
-                  <a href={href(path, { ...carried(), q: condition('service', service) })}>{count(number)}</a>
-                ) : (
-                  '0'
-                );
+                number ? <a href={href(path, { q: condition('service', service) })}>{count(number)}</a> : '0';
               return (
                 <tr key={`${service} ${version}`}>
                   <th scope="row">

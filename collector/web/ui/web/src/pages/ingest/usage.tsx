@@ -2,7 +2,7 @@
 import { ALL_ENVIRONMENTS, environment, type Schemas } from '../../api/client';
 import { bytes, count } from '../../frame/figures';
 import { useLoad, type Loaded } from '../../frame/load';
-import { carried, now, range } from '../../frame/range';
+import { now, range } from '../../frame/range';
 import { href } from '../../frame/router';
 import { texts } from '../../frame/texts';
 import { ErrorNotice, PartialNotice } from '../../components/error-notice';
@@ -122,5 +122,5 @@ function Ranking({ title, rows, tryRule }: RankingProps) {
 /** The row counts the records of all environments, so its link shows them all. */
 function recordsHref({ signal, query }: Row): string {
   const env = environment.value ? ALL_ENVIRONMENTS : undefined;
-  return href(signal === 'spans' ? '/traces' : '/logs', { ...carried(), q: query, env });
+  return href(signal === 'spans' ? '/traces' : '/logs', { q: query, env });
 }

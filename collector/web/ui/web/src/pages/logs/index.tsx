@@ -231,7 +231,8 @@ function Result({ query, records, matched, hasSelection }: Shown) {
   const found = response?.total ?? matched;
   const isOpenEnded =
     hasUncountedGap(following.lines) || (found === undefined && (records.hasMore || records.cutShort !== null));
-  const total = count(found === undefined ? recordsIn(lines) : found + recordsIn(following.lines)) + (isOpenEnded ? '+' : '');
+  const total =
+    count(found === undefined ? recordsIn(lines) : found + recordsIn(following.lines)) + (isOpenEnded ? '+' : '');
   const state = follows && isContinued ? following.state : null;
   return (
     <section>

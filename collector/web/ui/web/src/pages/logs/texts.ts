@@ -92,7 +92,8 @@ export const text = texts({
     following: '실시간 표시 중',
     reconnecting: '연결이 끊겨 다시 연결 중',
     paused: '일시 정지됨',
-    missed: (count: string) => `실시간으로 표시할 수 있는 양을 넘어 레코드 ${count}건을 건너뛰었습니다. 실시간 표시를 끄면 검색할 수 있습니다.`,
+    missed: (count: string) =>
+      `실시간으로 표시할 수 있는 양을 넘어 레코드 ${count}건을 건너뛰었습니다. 실시간 표시를 끄면 검색할 수 있습니다.`,
     missedSome: '일부 레코드를 건너뛰었습니다.',
     ended: '서버가 스트림을 종료했습니다.',
     end: '시간 범위의 시작 지점입니다.',
