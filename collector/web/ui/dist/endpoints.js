@@ -1,1 +1,1 @@
-import{Xr as e}from"./shared.js";async function t(t){return e(`/ui/endpoints.json`,{},t)}export{t};
+import{ai as e}from"./shared.js";async function t(t){return e(`/ui/endpoints.json`,{},t)}export{t};

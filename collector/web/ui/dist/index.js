@@ -1,1 +1,1 @@
-import{Ft as e,Lt as t,Nr as n,Si as r,X as i,Xn as a,pt as o,ut as s,yi as c}from"./shared.js";document.querySelector(`link[rel=icon]`)?.setAttribute(`href`,c(`/ui/mark.svg`)),s(),n(),t(),o(),e(),r(a(i,{}),document.body);
+import{Ft as e,Hr as t,Lt as n,Oi as r,X as i,ji as a,or as o,pt as s,ut as c}from"./shared.js";document.querySelector(`link[rel=icon]`)?.setAttribute(`href`,r(`/ui/mark.svg`)),c(),t(),n(),s(),e(),a(o(i,{}),document.body);

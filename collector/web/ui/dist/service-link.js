@@ -1,1 +1,1 @@
-import{E as e,Xn as t,Xt as n,a}from"./shared.js";function i({service:i,colour:r=a(i)}){return t(`a`,{class:r,href:e(i),title:n(i),children:n(i)})}export{i as t};
+import{E as e,a,on as n,or as r}from"./shared.js";function i({service:i,colour:t=a(i)}){return r(`a`,{class:t,href:e(i),title:n(i),children:n(i)})}export{i as t};

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Message } from '../lib/names';
+import type { Message, Name } from '../lib/names';
 import { choices } from './choices';
 
 const parameters = (address = '') => Object.fromEntries(new URL(address, 'http://localhost').searchParams);
@@ -39,4 +39,10 @@ test('a message opens its exact search over the time of its records', () => {
 test('a message that lacks a word comes after the search for the text', () => {
   const list = choices('charge declined', [], [{ ...CHARGE, has_all_words: false }], []);
   expect(list.map((choice) => choice.kind)).toEqual(['search', 'message']);
+});
+
+test('a counter opens with a window that follows the step', () => {
+  const queries = [{ signal: 'metrics', q: 'sum by (job) (rate(jobs_total[5m]))' }];
+  const [first] = choices('jobs', [{ kind: 'metric', name: 'jobs_total', queries } as Name], [], []);
+  expect(parameters(first?.address).q).toBe('sum by (job) (rate(jobs_total[5m + step()]))');
 });

@@ -2,6 +2,7 @@
 import { withPrefix } from '../api/prefix';
 import { pages } from '../pages';
 import { patternText } from '../components/patterns';
+import { followingStep } from '../lib/histogram-queries';
 import { messageFacts, messageHref, messagePage, type Message, type Name } from '../lib/names';
 import { isQuery, phrase } from '../lib/query-syntax';
 import { traceIdIn } from '../lib/trace-id';
@@ -88,7 +89,9 @@ function ofName({ kind, name, parent, help, metric_type, queries }: Name): Choic
     ...(kind === 'service' ? ['/services', '/traces', '/logs'] : ['/logs', '/traces']),
     '/metrics',
   ];
-  const lists = queries.map(({ signal, q }) => choice(PAGES[signal] ?? '/logs', { q }));
+  const lists = queries.map(({ signal, q }) =>
+    choice(PAGES[signal] ?? '/logs', { q: signal === 'metrics' ? followingStep(q, Infinity) : q }),
+  );
   const own = kind === 'service' ? [{ ...choice('/services', {}), address: hrefOf('/service', name) }] : [];
   return [...own, ...lists].sort((a, b) => order.indexOf(a.page) - order.indexOf(b.page));
 }
