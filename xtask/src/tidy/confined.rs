@@ -38,6 +38,7 @@ const CONFINED: &[(&str, AllowedIn)] = &[
             "grafana-apis",
             "alerting-api",
             "dashboard-api",
+            "ingestion-api",
             "mcp",
             "api",
             "ui",

@@ -117,6 +117,7 @@ pub(super) const CRATES: &[Placement] = &[
     with_io("grafana-apis", Web),
     with_io("alerting-api", Web),
     with_io("dashboard-api", Web),
+    with_io("ingestion-api", Web),
     with_io("incident", Web),
     with_io("mcp", Web),
     with_io("api", Web),
@@ -155,8 +156,18 @@ const ABSENCES: &[Absence] = &[
     (APIS, &["wal", "receivers"], "the APIs read stores; the write-ahead log belongs to `pipeline`"),
     (LANGUAGES, STORES, "languages know no store: both know `model::Filter`"),
 ];
-const APIS: &[&str] =
-    &["api-types", "api-core", "grafana-apis", "alerting-api", "dashboard-api", "incident", "mcp", "api", "ui"];
+const APIS: &[&str] = &[
+    "api-types",
+    "api-core",
+    "grafana-apis",
+    "alerting-api",
+    "dashboard-api",
+    "ingestion-api",
+    "incident",
+    "mcp",
+    "api",
+    "ui",
+];
 const STORES: &[&str] = &["engine", "record-store", "metric-store", "live-series", "clickhouse-store"];
 const LANGUAGES: &[&str] = &["search-lang", "promql", "logql"];
 

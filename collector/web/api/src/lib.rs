@@ -17,7 +17,6 @@ mod gate;
 mod incident_history;
 mod incidents;
 mod infrastructure;
-mod ingestion;
 mod journey;
 mod limits;
 mod names;
@@ -31,7 +30,6 @@ mod traces;
 
 pub use bridges::{Bridges, BridgesOfKind, RemoteBridge};
 pub use collectors::KnownCollectors;
-pub use ingestion::saved_rules::store::IngestionRuleStore;
 pub use names::NameIndexes;
 pub use routes::{Api, ApiState, document, operations};
 pub use saved_views::store::ViewStore;

@@ -66,12 +66,6 @@ pub(crate) const VIEWS_BYTES_MAX: usize = 16 * 1024 * 1024;
 const _: () = assert!(VIEWS_PER_TENANT_MAX * (VIEW_PATH_BYTES_MAX + 512) < VIEWS_BYTES_MAX / 4);
 const _: () = assert!(VIEW_PATH_BYTES_MAX + 512 < BODY_BYTES_MAX);
 
-/// A service with fewer records than this gets no advice about what all of them lack.
-pub(crate) const ADVICE_RECORDS_LEAST: u64 = 20;
-
-/// A search that found nothing looks for advice this long, and then goes without.
-pub(crate) const ADVICE_TIME: Duration = Duration::from_secs(1);
-
 /// Fields in each list of a comparison, unless the caller says otherwise, and at most.
 pub(crate) const DIFFERENCES_DEFAULT: usize = 50;
 pub(crate) const DIFFERENCES_MAX: usize = 500;
@@ -94,27 +88,8 @@ pub(crate) const GROUPS_MAX: usize = 500;
 /// Most buckets in the trend of a group of exceptions.
 pub(crate) const TREND_BUCKETS: u32 = 30;
 
-/// The stored records of each signal on which draft rules are tried.
-pub(crate) const PREVIEW_RECORDS: usize = 300;
-/// The examples of a preview: by default, and at most.
-pub(crate) const PREVIEW_EXAMPLES_DEFAULT: usize = 5;
-pub(crate) const PREVIEW_EXAMPLES_MAX: usize = 100;
-/// A longer value in an example is cut.
-pub(crate) const PREVIEW_VALUE_BYTES_MAX: usize = 4 * 1024;
-
-/// The services, and the patterns, that are ranked by their size: by default, and at most.
-pub(crate) const USAGE_ROWS_DEFAULT: usize = 10;
-pub(crate) const USAGE_ROWS_MAX: usize = 100;
-
 /// Hosts, workloads or pods in one list of a response: by default, and at most.
 pub(crate) const OBJECTS_DEFAULT: usize = 100;
 pub(crate) const OBJECTS_MAX: usize = 1_000;
 /// The service of a pod or a host is taken from the records of at most this much of the end of a range.
 pub(crate) const PLACEMENT_TIME: Duration = Duration::from_secs(3_600);
-
-/// Longest text of ingestion rules that are saved together. A longer one is refused.
-pub(crate) const SAVED_RULE_SET_BYTES_MAX: usize = 8 * 1024;
-/// Most ingestion rules that a tenant may save.
-pub(crate) const SAVED_INGESTION_RULES_MAX: usize = 50;
-/// Largest file of saved ingestion rules, which all tenants share.
-pub(crate) const SAVED_INGESTION_RULES_BYTES_MAX: u64 = 4 * 1024 * 1024;

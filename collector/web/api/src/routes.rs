@@ -5,12 +5,11 @@
 //! Start at [`query_tables`] and [`stateful_table`].
 
 use crate::collectors::{self, KnownCollectors};
-use crate::ingestion::saved_rules::store::IngestionRuleStore;
 use crate::names::{self, NameIndexes};
 use crate::saved_views::store::ViewStore;
 use crate::{
     backup, bridges, environments, exceptions, expiry, federation, findings, gate, incident_history, incidents,
-    infrastructure, ingestion, journey, records, runtime, saved_views, services, statements, traces,
+    infrastructure, journey, records, runtime, saved_views, services, statements, traces,
 };
 use alerts::{AlertReceivers, RuleRegistry};
 use api_core::state::{QueryState, Routes};
@@ -23,6 +22,7 @@ use grafana_apis::GrafanaState;
 use http::{Request, Response};
 use http_body_util::BodyExt;
 use incident::IncidentFile;
+use ingestion_api::IngestionRuleStore;
 use maintenance::Expiry;
 use mcp::McpState;
 use model::Signal;
@@ -187,11 +187,7 @@ fn query_tables(document: fn() -> Value) -> [Routes; 2] {
     infrastructure::declare(&mut general);
     gate::declare(&mut general);
     alerting_api::declare_queries(&mut general);
-    ingestion::ledger::declare(&mut general);
-    ingestion::refused::declare(&mut general);
-    ingestion::advice::declare(&mut general);
-    ingestion::preview::declare(&mut general);
-    ingestion::usage::declare(&mut general);
+    ingestion_api::declare_queries(&mut general);
     bridges::declare(&mut general);
     general.add_document("/api/v1/openapi.json", document);
     [general, of_spans]
@@ -207,7 +203,7 @@ fn stateful_table() -> Routes<ApiState> {
     incident_history::declare(&mut routes);
     incidents::declare(&mut routes);
     saved_views::declare(&mut routes);
-    ingestion::saved_rules::declare(&mut routes);
+    ingestion_api::declare(&mut routes);
     dashboard_api::declare(&mut routes);
     backup::declare(&mut routes);
     expiry::declare(&mut routes);

@@ -1,6 +1,5 @@
 //! Explains why a search found nothing.
 
-use crate::ingestion::advice;
 use crate::limits::UNKNOWN_FIELDS_MAX;
 use crate::records::named_fields;
 use api_core::query::QueryContext;
@@ -28,7 +27,7 @@ pub(crate) fn diagnose(
     }
     let unknown = unknown_fields(snapshot, fields, range, guard)?;
     Ok(Nothing {
-        advice: advice::for_empty_search(ctx, filter, range)?,
+        advice: ingestion_api::advice_for_empty_search(ctx, filter, range)?,
         words: Some(searched_words(filter).join(" ")).filter(|words| !words.is_empty()),
         ..to_response(&response, unknown, snapshot.signal())
     })

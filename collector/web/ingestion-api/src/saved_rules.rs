@@ -38,7 +38,8 @@ struct RuleSetId {
     id: String,
 }
 
-pub(crate) fn declare<S: Clone + Send + Sync + 'static>(routes: &mut Routes<S>)
+/// Declares the routes of saved rules.
+pub fn declare<S: Clone + Send + Sync + 'static>(routes: &mut Routes<S>)
 where
     QueryState: FromRef<S>,
     Arc<IngestionRuleStore>: FromRef<S>,

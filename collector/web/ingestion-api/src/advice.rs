@@ -6,7 +6,7 @@
 mod metrics;
 mod records;
 
-pub(crate) use records::for_empty_search;
+pub use records::for_empty_search;
 
 use api_core::params::RangeParams;
 use api_core::query::{QueryContext, add_query};

@@ -40,11 +40,7 @@ pub(super) fn all(ctx: &QueryContext<'_>, range: TimeRange) -> Result<(Vec<Advic
 }
 
 /// The advice that may explain why a search found nothing, from the last hour of its range.
-pub(crate) fn for_empty_search(
-    ctx: &QueryContext<'_>,
-    filter: &Filter,
-    range: TimeRange,
-) -> Result<Vec<Advice>, ApiError> {
+pub fn for_empty_search(ctx: &QueryContext<'_>, filter: &Filter, range: TimeRange) -> Result<Vec<Advice>, ApiError> {
     let conditions = if let Filter::And(parts) = filter { &parts[..] } else { std::slice::from_ref(filter) };
     let services =
         conditions.iter().filter(|condition| filter_field(condition) == Some(&Field::Service)).cloned().collect();

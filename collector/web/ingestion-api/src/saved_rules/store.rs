@@ -6,8 +6,8 @@
 //!
 //! See [`TenantFile`] for durability and damage. Start at [`IngestionRuleStore::save`].
 
-use crate::ingestion::preview::invalid_rules;
 use crate::limits::{SAVED_INGESTION_RULES_BYTES_MAX, SAVED_INGESTION_RULES_MAX, SAVED_RULE_SET_BYTES_MAX};
+use crate::preview::invalid_rules;
 use basics::{ByteReader, Disk, ErrorClass, StateFormat, StateLayout, TenantName, Timestamp, ignore_error};
 use ingest_rules::{ActiveRules, Rule, parse_rules};
 use parking_lot::Mutex;
