@@ -9,9 +9,9 @@ const CONNECTION: [&str; 8] =
     ["url", "token-file", "tenant", "environment", "ca-file", "certificate-file", "key-file", "tz"];
 /// The client commands that change something, run until they are stopped, or print a file. The others have `--json`.
 const WITHOUT_JSON: &str = "demo, mark, mcp, ready, incident ack, incident silence, incident note, incident close, \
-    incident delete, incident save, dashboards apply, dashboards export, dashboards delete, silence add, silence end, slo add, \
-    slo remove, slo rules, queue publish, queue purge, queue redrive, cache delete, delete logs, delete spans, delete metrics, \
-    data backup, data confirm-expiry";
+    incident reopen, incident delete, incident save, dashboards apply, dashboards export, dashboards delete, silence add, \
+    silence end, slo add, slo remove, slo rules, queue publish, queue purge, queue redrive, cache delete, delete logs, \
+    delete spans, delete metrics, data backup, data confirm-expiry";
 /// `gate --since` is the time of a deployment, and `doctor` looks at the present.
 const WITHOUT_END: [&str; 2] = ["gate", "doctor"];
 
