@@ -6,6 +6,8 @@ FROM rust:1.100-bookworm AS build
 WORKDIR /source
 COPY . .
 # With this macro, librdkafka searches the usual places for the system's CA certificates. Its OpenSSL looks only in /usr/local/ssl.
+# Optimising all code as one unit needs 7 GB of memory, which a laptop's Docker machine may not have.
+ENV CARGO_PROFILE_DIST_LTO=thin
 RUN CFLAGS=-DWITH_STATIC_LIB_libcrypto=1 cargo build --locked --profile dist --package outrigger --features kafka-static
 
 FROM debian:bookworm-slim
