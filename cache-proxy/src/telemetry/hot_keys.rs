@@ -81,6 +81,7 @@ impl KeySampler {
     ) {
         // The first request of a connection must be as unlikely to count as any other.
         if self.weight == 0 {
+            hot.notice_quiet(now);
             self.draw(hot);
             if !self.picks() {
                 return;
@@ -146,19 +147,26 @@ impl HotKeys {
         if periods.current.len() > HOT_KEYS_MAX {
             drop_rarer_half(&mut periods.current);
         }
+        periods.samples += 1;
         self.adapt(periods, now);
+    }
+
+    /// After a burst, few requests are picked, so samples alone would be slow to show that the cache is quiet again.
+    fn notice_quiet(&self, now: Instant) {
+        if let Some(periods) = self.periods.lock().as_mut() {
+            self.adapt(periods, now);
+        }
     }
 
     /// Halves the share that is picked when samples come too fast, and doubles it for each second in which they were few.
     fn adapt(&self, periods: &mut Periods, now: Instant) {
-        periods.samples += 1;
         let elapsed = now.saturating_duration_since(periods.samples_since);
         let mut halvings = self.halvings.load(Ordering::Relaxed);
         if periods.samples >= HOT_KEYS_SAMPLES_PER_SECOND {
             halvings = (halvings + 1).min(HOT_KEYS_ONE_IN_MAX.ilog2());
         } else if elapsed < SECOND {
             return;
-        } else if periods.samples < HOT_KEYS_SAMPLES_PER_SECOND / 4 {
+        } else if u64::from(periods.samples) / elapsed.as_secs() < u64::from(HOT_KEYS_SAMPLES_PER_SECOND / 4) {
             halvings = halvings.saturating_sub(u32::try_from(elapsed.as_secs()).unwrap_or(u32::MAX));
         }
         self.halvings.store(halvings, Ordering::Relaxed);

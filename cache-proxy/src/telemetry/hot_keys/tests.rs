@@ -55,3 +55,17 @@ fn a_quiet_cache_counts_every_request_and_forgets_it_after_two_periods() {
     assert_eq!(rates(&hot, 9, began + 70 * SECOND), [("steady".to_owned(), 1.0)]);
     assert_eq!(rates(&hot, 9, began + 90 * SECOND), []);
 }
+
+#[test]
+fn a_cache_that_is_quiet_after_a_burst_counts_a_single_request() {
+    fastrand::seed(103);
+    let hot = HotKeys::default();
+    let began = Instant::now();
+    let mut loader = KeySampler::default();
+    for _ in 0..100_000 {
+        request(&mut loader, &hot, "burst", began);
+    }
+    let later = began + 20 * SECOND;
+    request(&mut KeySampler::default(), &hot, "single", later);
+    assert_eq!(rates(&hot, 9, later).last(), Some(&("single".to_owned(), 0.05)));
+}
