@@ -134,7 +134,7 @@ function Service({ service }: { service: string }) {
               </a>
             ))}
             <a href={href('/alerts', { service })}>{text().alerts}</a>
-            <a href={href('/metrics', { of: runtime.value?.q_metrics })}>{text().metrics}</a>
+            {runtime.value && <a href={href('/metrics', { of: runtime.value.q_metrics })}>{text().metrics}</a>}
           </div>
           {instance && runtime.of?.endsWith(` ${instance}`) && (
             <p class="remark narrowed" role="status">
