@@ -18,6 +18,14 @@ for package in "$target"/apt/archives/*.deb; do
     dpkg-deb --extract "$package" "$target"
     rm "$package"
 done
+# A link may lead to a file of a package that the machine already has, as redis-server does to one of redis-tools.
+find "$target" -xtype l | while read -r link; do
+    unpacked=$(realpath --canonicalize-missing "$link")
+    installed=${unpacked#"$(realpath "$target")"}
+    if [ -e "$installed" ]; then
+        ln -sfn "$installed" "$link"
+    fi
+done
 # Debian's Alertmanager has the folder of its templates compiled in. The same path, made relative, works from this folder.
 if [ -f "$target/usr/bin/prometheus-alertmanager" ]; then
     LC_ALL=C sed -i 's|/usr/share/prometheus/alertmanager|usr//share/prometheus/alertmanager|g' "$target/usr/bin/prometheus-alertmanager"
