@@ -21,6 +21,8 @@ pub const GROUP_RECORDS: usize = 16_384;
 /// Most records of a row group that is read, from any writer. A footer is trusted only this far, since a few bytes can
 /// encode that many values.
 pub(crate) const GROUP_RECORDS_MAX: u32 = 1 << 20;
+/// Most values of a column chunk that the Parquet library is asked to read, counting each entry of a list.
+pub(crate) const CHUNK_VALUES_MAX: usize = 1 << 26;
 /// A row group is ended at this many bytes of text.
 pub const GROUP_TEXT_BYTES: u64 = 32 * MIB;
 /// The size of the cache for footers and indexes of parts.

@@ -2,11 +2,12 @@
 //!
 //! Parts of version 2 were written by the library, and have two forms that our decoders do not know: a dictionary that
 //! was given up in the middle of a chunk, and a list whose leaves are cut into pages at different records. The library
-//! also says what is wrong with a damaged chunk.
+//! also reads lists that are longer than our decoder takes, and says what is wrong with a damaged chunk.
 //!
 //! Start at [`LibraryColumn::read`].
 
 use crate::formats::part::records_file::PackedChunk;
+use crate::limits::CHUNK_VALUES_MAX;
 use arrow_array::types::{ArrowPrimitiveType, TimestampNanosecondType, UInt8Type, UInt32Type, UInt64Type};
 use arrow_array::{
     ArrayRef, BinaryArray, BooleanArray, FixedSizeBinaryArray, Float64Array, Int64Array, ListArray, PrimitiveArray,
@@ -14,6 +15,7 @@ use arrow_array::{
 };
 use arrow_buffer::OffsetBuffer;
 use arrow_schema::{ArrowError, DataType, FieldRef, TimeUnit};
+use parquet::column::page::PageReader;
 use parquet::column::reader::ColumnReaderImpl;
 use parquet::data_type::{
     BoolType, ByteArray, ByteArrayType, DataType as StoredType, DoubleType, FixedLenByteArrayType, Int32Type, Int64Type,
@@ -21,6 +23,9 @@ use parquet::data_type::{
 use parquet::errors::{ParquetError, Result};
 use parquet::file::serialized_reader::SerializedPageReader;
 use std::sync::Arc;
+
+/// The records that are decoded at once.
+const STEP_RECORDS: usize = 256;
 
 /// A column of a row group, and what is wanted of it.
 #[derive(Debug, Clone, Copy)]
@@ -101,43 +106,63 @@ impl LibraryColumn<'_> {
         }
     }
 
+    /// Decodes a few records at a time, because the library takes 32 bytes for each text.
     fn decode<T: StoredType>(&self, leaf: PackedChunk) -> Result<LeafValues<T::T>> {
         let described = leaf.metadata.column_descr_ptr();
-        let pages = SerializedPageReader::new(Arc::new(leaf.bytes), &leaf.metadata, self.records, None)?;
-        let mut reader = ColumnReaderImpl::<T>::new(described.clone(), Box::new(pages));
-        let mut definitions: Vec<i16> = Vec::new();
-        let mut repetitions: Vec<i16> = Vec::new();
-        let mut stored: Vec<T::T> = Vec::new();
-        let (records, _, level_count) =
-            reader.read_records(self.records, Some(&mut definitions), Some(&mut repetitions), &mut stored)?;
-        if records != self.records {
-            return Err(ParquetError::General(format!("a column has {records} records, expected {}", self.records)));
-        }
-        // A column stores no levels that are always zero.
-        definitions.resize(level_count, 0);
-        repetitions.resize(level_count, 0);
-
+        let bytes = Arc::new(leaf.bytes);
+        let pages = || SerializedPageReader::new(bytes.clone(), &leaf.metadata, self.records, None);
+        check_levels(&mut pages()?)?;
+        let mut reader = ColumnReaderImpl::<T>::new(described.clone(), Box::new(pages()?));
         let is_list = described.max_rep_level() > 0;
-        let mut stored = stored.into_iter();
-        let mut definitions = definitions.into_iter();
         let mut wanted = LeafValues { values: Vec::new(), lengths: Vec::new() };
-        // A record begins at each repetition level of zero.
-        for (record, levels) in repetitions.chunk_by(|_, next| *next > 0).enumerate() {
-            let is_wanted = self.only.is_none_or(|only| only.binary_search(&record).is_ok());
-            let first = wanted.values.len();
-            for definition in definitions.by_ref().take(levels.len()) {
-                let value = if definition == described.max_def_level() { stored.next() } else { None };
-                // In a list, a level without a value is an empty list.
-                if is_wanted && (value.is_some() || !is_list) {
-                    wanted.values.push(value);
-                }
+        for start in (0..self.records).step_by(STEP_RECORDS) {
+            let mut definitions: Vec<i16> = Vec::new();
+            let mut repetitions: Vec<i16> = Vec::new();
+            let mut stored: Vec<T::T> = Vec::new();
+            let step = STEP_RECORDS.min(self.records - start);
+            let (records, _, level_count) =
+                reader.read_records(step, Some(&mut definitions), Some(&mut repetitions), &mut stored)?;
+            if records != step {
+                let found = start + records;
+                return Err(ParquetError::General(format!("a column has {found} records, expected {}", self.records)));
             }
-            if is_wanted {
-                wanted.lengths.push(wanted.values.len() - first);
+            // A column stores no levels that are always zero.
+            definitions.resize(level_count, 0);
+            repetitions.resize(level_count, 0);
+
+            let mut stored = stored.into_iter();
+            let mut definitions = definitions.into_iter();
+            // A record begins at each repetition level of zero.
+            for (record, levels) in (start..).zip(repetitions.chunk_by(|_, next| *next > 0)) {
+                let is_wanted = self.only.is_none_or(|only| only.binary_search(&record).is_ok());
+                let first = wanted.values.len();
+                for definition in definitions.by_ref().take(levels.len()) {
+                    let value = if definition == described.max_def_level() { stored.next() } else { None };
+                    // In a list, a level without a value is an empty list.
+                    if is_wanted && (value.is_some() || !is_list) {
+                        wanted.values.push(value);
+                    }
+                }
+                if is_wanted {
+                    wanted.lengths.push(wanted.values.len() - first);
+                }
             }
         }
         Ok(wanted)
     }
+}
+
+/// Refuses a chunk whose pages claim more values than a row group has. A few bytes can encode billions of them.
+fn check_levels(pages: &mut dyn PageReader) -> Result<()> {
+    let mut level_count = 0_usize;
+    while let Some(page) = pages.peek_next_page()? {
+        level_count = level_count.saturating_add(page.num_levels.unwrap_or(0));
+        pages.skip_next_page()?;
+    }
+    if level_count > CHUNK_VALUES_MAX {
+        return Err(ParquetError::General(format!("a column has {level_count} values")));
+    }
+    Ok(())
 }
 
 fn short_numbers(data_type: &DataType, values: &[Option<i32>]) -> ArrayRef {
