@@ -46,6 +46,7 @@ use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsConnector;
 pub(crate) use topology::{Cluster, Redirect, Topology};
+use wording::Wording;
 
 pub(crate) const SEVERAL_SLOTS: &str = "CROSSSLOT the keys of this command are in several slots of the cluster; send one \
                                         command for each key, or give the keys a common {tag}";
@@ -343,8 +344,8 @@ impl Backend {
 }
 
 /// Explains a request that was never sent.
-pub(crate) fn not_carried_out(reason: impl Display) -> String {
-    format!("the cache backend is unavailable: {reason}; the command was not executed")
+pub(crate) fn not_carried_out(reason: impl Display) -> Wording {
+    wording::bridge::backend_unavailable(reason)
 }
 
 /// Explains a request that was sent and got no reply.

@@ -12,6 +12,7 @@ use receivers::Receiver;
 use serde_json::json;
 use service::openapi::required_access;
 use service::{Access, Refusal, ResponseBody, Scope, full};
+use wording::Wording;
 
 /// The gRPC health check that load balancers and sidecars call.
 const GRPC_HEALTH: &str = "/grpc.health.v1.Health/Check";
@@ -94,7 +95,7 @@ pub(crate) fn refuse_on_web(refusal: &Refusal, request: &Parts) -> Response<Resp
         Refusal::Closed if is_otlp(request) => return otlp_is_elsewhere(request),
         Refusal::Closed => {
             let message = format!("unknown path; {}", advice_for(request.uri.path()));
-            (StatusCode::NOT_FOUND, ErrorClass::NotFound, message)
+            (StatusCode::NOT_FOUND, ErrorClass::NotFound, message.into())
         }
         Refusal::Path
         | Refusal::Host
@@ -107,9 +108,9 @@ pub(crate) fn refuse_on_web(refusal: &Refusal, request: &Parts) -> Response<Resp
         | Refusal::UnmappedCertificate
         | Refusal::Scope(_)
         | Refusal::Tenant
-        | Refusal::Internal => (refusal.status(), refusal.class(), refusal.to_string()),
+        | Refusal::Internal => (refusal.status(), refusal.class(), refusal.wording()),
     };
-    let mut response = error_page(status, class, &message);
+    let mut response = error_page(status, class, message);
     if status == StatusCode::UNAUTHORIZED {
         response.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
     }
@@ -119,7 +120,7 @@ pub(crate) fn refuse_on_web(refusal: &Refusal, request: &Parts) -> Response<Resp
     response
 }
 
-pub(crate) fn error_page(status: StatusCode, class: ErrorClass, message: &str) -> Response<ResponseBody> {
+pub(crate) fn error_page(status: StatusCode, class: ErrorClass, message: impl Into<Wording>) -> Response<ResponseBody> {
     let body = json!(service::ApiError::new(class, message).into_body());
     let mut response = Response::new(full(body.to_string()));
     *response.status_mut() = status;

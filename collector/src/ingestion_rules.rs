@@ -3,20 +3,21 @@
 //! A file with an error prevents the start. Later it changes nothing: the earlier rules stay in effect, and the error is shown.
 
 use ingest_rules::limits::FILE_BYTES_MAX;
-use ingest_rules::{ActiveRules, Rule, parse_rules};
+use ingest_rules::{ActiveRules, Rule, RuleError, parse_rules};
 use service::Shutdown;
 use service::reload::{self, Reload, Settling};
 use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use wording::Wording;
 
 /// A file of ingestion rules that cannot be used.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("cannot load the ingestion rules in {}:\n  {}", path.display(), problems.join("\n  "))]
+#[error("cannot load the ingestion rules in {}:\n  {}", path.display(), Wording::in_english(problems).join("\n  "))]
 pub struct InvalidIngestionRules {
     path: PathBuf,
-    problems: Vec<String>,
+    problems: Vec<Wording>,
 }
 
 /// A file of ingestion rules, and which version of it is in effect.
@@ -54,8 +55,8 @@ impl WatchedRules {
                 tracing::info!(%file, "ingestion rules reloaded");
             }
             Err(InvalidIngestionRules { problems, .. }) => {
-                let error = problems.join("; ");
-                tracing::error!(%file, error, "cannot reload the ingestion rules; the old ones stay in effect");
+                let error = Wording::join(problems, "; ");
+                tracing::error!(%file, %error, "cannot reload the ingestion rules; the old ones stay in effect");
                 rules.note_error(error);
             }
         }
@@ -67,8 +68,8 @@ fn read_text(path: &Path) -> Result<String, InvalidIngestionRules> {
     let problem = match File::open(path).and_then(|file| file.take(FILE_BYTES_MAX as u64 + 1).read_to_string(&mut text))
     {
         Ok(length) if length <= FILE_BYTES_MAX => return Ok(text),
-        Ok(_) => format!("the file is larger than {FILE_BYTES_MAX} bytes"),
-        Err(error) => error.to_string(),
+        Ok(_) => wording::file::too_large(FILE_BYTES_MAX),
+        Err(error) => error.to_string().into(),
     };
     Err(InvalidIngestionRules { path: path.to_owned(), problems: vec![problem] })
 }
@@ -76,6 +77,6 @@ fn read_text(path: &Path) -> Result<String, InvalidIngestionRules> {
 fn compile(path: &Path, text: &str) -> Result<Vec<Rule>, InvalidIngestionRules> {
     parse_rules(text, &|_| true).map_err(|errors| InvalidIngestionRules {
         path: path.to_owned(),
-        problems: errors.iter().map(ToString::to_string).collect(),
+        problems: errors.iter().map(RuleError::wording).collect(),
     })
 }

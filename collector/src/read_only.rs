@@ -15,8 +15,6 @@ use std::net::SocketAddr;
 use std::task::{Context, Poll};
 use tower_service::Service;
 
-const REFUSAL: &str = "an incident file is read-only";
-
 /// Refuses every request that would change something.
 #[derive(Clone)]
 pub(crate) struct ReadOnly {
@@ -73,7 +71,8 @@ impl Service<Request<Body>> for ReadOnly {
         let path = request.uri().path();
         let is_query = matches!(access::web(method, path), Access::Needs(Scope::Query));
         if !is_query && !matches!(*method, Method::GET | Method::HEAD) {
-            let refusal = access::error_page(StatusCode::FORBIDDEN, ErrorClass::Forbidden, REFUSAL);
+            let refusal =
+                access::error_page(StatusCode::FORBIDDEN, ErrorClass::Forbidden, wording::incident::file_read_only());
             return Box::pin(std::future::ready(Ok(refusal)));
         }
         let pending = self.web.call(request);

@@ -31,9 +31,6 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The longest time for a change, with the attempts that other collectors' changes cost.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(20);
 
-const AWAY: &str = "the shared storage is not responding, so the change may not have been saved; try again";
-const MALFORMED: &str = "cannot read the shared entries; check that all collectors run the same version";
-
 /// Where the documents are.
 #[derive(Clone)]
 pub(crate) enum Storage {
@@ -312,16 +309,17 @@ impl SharedFile {
 impl SharedEntries for SharedFile {
     fn change(&self, local: &dyn TenantEntries, alter: &mut AlterEntries<'_>) -> Result<(), ApiError> {
         if matches!(&self.storage, Storage::Bucket(bucket) if bucket.is_unreachable()) {
-            return Err(ApiError::new(ErrorClass::Unavailable, AWAY));
+            return Err(ApiError::new(ErrorClass::Unavailable, wording::storage::shared_storage_unavailable()));
         }
         let outcome = self.update(local, Freshness::Newest, alter, async { tokio::time::sleep(CHANGE_TIMEOUT).await });
-        let outcome = outcome.ok_or_else(|| ApiError::new(ErrorClass::Unavailable, AWAY))?;
+        let outcome = outcome
+            .ok_or_else(|| ApiError::new(ErrorClass::Unavailable, wording::storage::shared_storage_unavailable()))?;
         outcome.map_err(|error| {
             tracing::warn!(document = local.name(), error = error_chain(&error), "a change could not be saved");
             if matches!(error, ShareError::Bucket(SharedError::Bucket(_)) | ShareError::ClickHouse(_)) {
-                ApiError::new(ErrorClass::Unavailable, AWAY)
+                ApiError::new(ErrorClass::Unavailable, wording::storage::shared_storage_unavailable())
             } else {
-                ApiError::new(ErrorClass::Corrupt, MALFORMED)
+                ApiError::new(ErrorClass::Corrupt, wording::storage::shared_entries_unreadable())
             }
         })
     }

@@ -45,7 +45,7 @@ impl ApiError {
 /// have been stored.
 fn status_for_class(class: ErrorClass, code: &str) -> StatusCode {
     match (class, code) {
-        (_, "id_reused" | "has_dead_letters") => StatusCode::CONFLICT,
+        (_, "id_reused" | "has_dead_letters" | "has_grown") => StatusCode::CONFLICT,
         (_, "outcome_unknown") => StatusCode::GATEWAY_TIMEOUT,
         (_, "queue_full" | "disk_full") => StatusCode::INSUFFICIENT_STORAGE,
         (ErrorClass::Invalid, _) => StatusCode::BAD_REQUEST,

@@ -13,6 +13,7 @@ use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
 use axum::response::Response;
 use axum::{Extension, Json};
+use basics::ErrorClass;
 use http::Method;
 use queue_backend::Capability;
 use queue_engine::{PageSize, UnsettledMessage};
@@ -50,6 +51,13 @@ struct PeekParams {
     limit: Option<usize>,
 }
 
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct PurgeParams {
+    /// Drop nothing if the subscription has more messages than this. The response is then 409 with the code `has_grown`.
+    depth_max: Option<u64>,
+}
+
 pub(crate) fn declare(routes: &mut Routes) {
     let operation = on_subscription(Method::GET, "/messages", "List unsettled messages without leasing them")
         .named("messages", "peek_messages")
@@ -60,8 +68,9 @@ pub(crate) fn declare(routes: &mut Routes) {
     let operation = on_subscription(Method::POST, "/purge", "Drop all unsettled messages of a subscription")
         .named("subscriptions", "purge_subscription")
         .description("Leases end. Dead letters and other subscriptions keep their messages.")
+        .query::<PurgeParams>()
         .json::<Changed>(200, "The depth of the subscription just before.");
-    routes.add(operation.errors(WRITE_ERRORS), purge);
+    routes.add(operation.errors(WRITE_ERRORS).errors(&[409]), purge);
 }
 
 /// `GET …/subscriptions/{subscription}/messages`.
@@ -90,9 +99,16 @@ async fn purge(
     State(state): State<ApiState>,
     Extension(caller): Extension<Caller>,
     target: Target,
+    params: Result<Query<PurgeParams>, QueryRejection>,
 ) -> Result<Json<Changed>, ApiError> {
+    let Query(PurgeParams { depth_max }) = params.map_err(|rejection| ApiError::invalid(rejection.body_text()))?;
     let of = target.subscription();
     let depth = state.backend.subscription(of).await?.depth;
+    if let Some(depth_max) = depth_max.filter(|depth_max| depth > *depth_max) {
+        let message =
+            format!("nothing was purged, because the subscription has {depth} messages and `depth_max` is {depth_max}");
+        return Err(ApiError::new(ErrorClass::Invalid, "has_grown", message));
+    }
     state.backend.purge(of).await?;
     let tenant = of.tenant.as_str();
     let topic = of.topic.as_str();

@@ -13,6 +13,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::ops::Range;
+use wording::Wording;
 
 /// A failed request. Its response has an [`ErrorBody`], the usual status of its class, and `Retry-After` if a retry may help.
 #[derive(Debug, Clone)]
@@ -38,6 +39,9 @@ pub struct ErrorDetails {
     pub code: Cow<'static, str>,
     /// A human-readable description.
     pub message: String,
+    /// The message in each language, if it has a translation.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub wording: Option<Wording>,
     /// The invalid parameter.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub parameter: Option<Cow<'static, str>>,
@@ -60,16 +64,24 @@ pub struct QuerySpan {
 
 impl ApiError {
     /// Creates an error whose code is the name of its class. A long message is [`shortened`].
-    pub fn new(class: ErrorClass, message: impl Into<String>) -> ApiError {
+    pub fn new(class: ErrorClass, message: impl Into<Wording>) -> ApiError {
         let name = Cow::Borrowed(class.name());
-        let message = shortened(&message.into());
-        let details =
-            ErrorDetails { class: name.clone(), code: name, message, parameter: None, span: None, suggestion: None };
+        let mut wording = message.into();
+        wording.change_texts(shortened);
+        let details = ErrorDetails {
+            class: name.clone(),
+            code: name,
+            message: wording.to_string(),
+            wording: wording.code().is_some().then_some(wording),
+            parameter: None,
+            span: None,
+            suggestion: None,
+        };
         ApiError { class, details: Box::new(details) }
     }
 
     /// Creates the error for an invalid parameter.
-    pub fn parameter(parameter: &'static str, message: impl Into<String>) -> ApiError {
+    pub fn parameter(parameter: &'static str, message: impl Into<Wording>) -> ApiError {
         ApiError::new(ErrorClass::Invalid, message).about(parameter)
     }
 
@@ -103,6 +115,12 @@ impl ApiError {
     /// Returns the class and the message, for errors of another protocol.
     pub fn into_parts(self) -> (ErrorClass, String) {
         (self.class, self.details.message)
+    }
+
+    /// Returns the message in each language, for a response that reports the error beside its result.
+    pub fn into_wording(self) -> Wording {
+        let ErrorDetails { message, wording, .. } = *self.details;
+        wording.unwrap_or_else(|| message.into())
     }
 
     /// Returns the body alone, for callers that build the response themselves.

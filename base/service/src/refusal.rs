@@ -10,6 +10,7 @@ use http_body_util::{BodyExt, Full};
 
 use crate::response_body::ResponseBody;
 use crate::scope::Scope;
+use wording::Wording;
 
 /// Why access control refuses a request.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -36,16 +37,16 @@ pub enum Refusal {
     #[error("{0}; sign in again")]
     SessionEnded(&'static str),
     /// A session cannot be confirmed.
-    #[error("cannot verify this session because the identity provider is unavailable; try again later")]
+    #[error("{}", wording::access::provider_unavailable())]
     ProviderUnreachable,
     /// The certificate of the client is mapped to nothing.
     #[error("the client certificate is valid, but no rule maps its subject names to scopes")]
     UnmappedCertificate,
     /// The credential may not do this.
-    #[error("this credential lacks the scope `{0}`, or may not use it for this tenant")]
+    #[error("{}", wording::access::scope_missing(.0))]
     Scope(Scope),
     /// The credential may not act for the named tenant, or it is no tenant name.
-    #[error("no access to the tenant in X-Scope-OrgID; use a token for that tenant, or remove the header")]
+    #[error("{}", wording::access::tenant_refused())]
     Tenant,
     /// The route declares no access.
     #[error("access to this route is denied")]
@@ -71,6 +72,25 @@ impl Refusal {
             | Refusal::Closed => ErrorClass::Forbidden,
             Refusal::ProviderUnreachable => ErrorClass::Unavailable,
             Refusal::Internal => ErrorClass::Internal,
+        }
+    }
+
+    /// The message, with a translation for the refusals that a signed-in user of the web UI can meet.
+    pub fn wording(&self) -> Wording {
+        match self {
+            Refusal::ProviderUnreachable => wording::access::provider_unavailable(),
+            Refusal::Scope(scope) => wording::access::scope_missing(scope),
+            Refusal::Tenant => wording::access::tenant_refused(),
+            Refusal::Path
+            | Refusal::Host
+            | Refusal::Origin
+            | Refusal::HeaderTooLarge
+            | Refusal::NoCredential
+            | Refusal::UnknownCredential
+            | Refusal::SessionEnded(_)
+            | Refusal::UnmappedCertificate
+            | Refusal::Closed
+            | Refusal::Internal => self.to_string().into(),
         }
     }
 
@@ -113,7 +133,7 @@ impl Refusal {
 
 /// Responds to a refusal with our error body. Listeners with another protocol supply their own renderer.
 pub fn refuse_in_json(refusal: &Refusal, _request: &http::request::Parts) -> Response<ResponseBody> {
-    let error = ApiError::new(refusal.class(), refusal.to_string()).with_code(refusal.name());
+    let error = ApiError::new(refusal.class(), refusal.wording()).with_code(refusal.name());
     let mut response = Response::new(full(serde_json::json!(error.into_body()).to_string()));
     *response.status_mut() = refusal.status();
     response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));

@@ -109,11 +109,10 @@ impl<T: Entry> TenantFile<T> {
 
     /// Returns the entries of all tenants. Fails if the file is damaged.
     pub fn all(&self) -> Result<Arc<Entries<T>>, ApiError> {
-        self.entries.lock().clone().map_err(|reason| {
-            let advice = "Restore it from a backup or remove it, then restart the collector";
-            let message = format!("the file `{}` in the data directory cannot be read: {reason}. {advice}", T::FILE);
-            ApiError::new(ErrorClass::Corrupt, message)
-        })
+        self.entries
+            .lock()
+            .clone()
+            .map_err(|reason| ApiError::new(ErrorClass::Corrupt, wording::storage::file_unreadable(T::FILE, reason)))
     }
 
     /// Returns the entries of one tenant. Fails if the file is damaged.
@@ -133,7 +132,7 @@ impl<T: Entry> TenantFile<T> {
             let mut outcome = Ok(());
             let saved = shared.change(self, &mut |bytes| {
                 let all = parse(bytes)
-                    .ok_or_else(|| ApiError::new(ErrorClass::Corrupt, format!("the bucket has malformed {}", T::FILE)))
+                    .ok_or_else(|| ApiError::new(ErrorClass::Corrupt, wording::storage::bucket_file_malformed(T::FILE)))
                     .and_then(|all| altered(all, tenant, &alter));
                 all.map(|all| render(&all)).map_err(|error| outcome = Err(error)).ok()
             });
@@ -292,10 +291,7 @@ pub fn put_text(out: &mut Vec<u8>, text: &str) {
 pub fn one_line(parameter: &'static str, text: &str, chars_max: usize) -> Result<String, ApiError> {
     let text = text.trim();
     if text.is_empty() || text.chars().count() > chars_max || text.contains(char::is_control) {
-        return Err(ApiError::parameter(
-            parameter,
-            format!("{parameter} must be one line of 1 to {chars_max} characters"),
-        ));
+        return Err(ApiError::parameter(parameter, wording::storage::invalid_line(parameter, chars_max)));
     }
     Ok(text.to_owned())
 }

@@ -10,6 +10,7 @@
 use granit_parser::{Event, Marker, Parser, ScalarStyle};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+use wording::Wording;
 
 /// How a text is read. A text that exceeds a limit is refused.
 #[derive(Debug, Clone, Copy)]
@@ -32,7 +33,7 @@ pub struct LocatedError {
     /// Counted from 1, in characters.
     pub column: usize,
     /// What is wrong.
-    pub message: String,
+    pub message: Wording,
 }
 
 /// Why a text cannot be read.
@@ -151,7 +152,7 @@ pub fn documents(text: &str, settings: Settings) -> Result<Vec<Document>, YamlEr
                 (anchors[&anchor].clone(), 0)
             }
             Event::Alias { .. } | Event::UnresolvedAlias { .. } => {
-                let message = "this alias refers to an undefined or incomplete anchor".to_owned();
+                let message = wording::file::undefined_alias();
                 return Err(YamlError::Expansion(error_at(&span.start, message)));
             }
             _ => continue,
@@ -175,7 +176,7 @@ pub fn documents(text: &str, settings: Settings) -> Result<Vec<Document>, YamlEr
 
 /// Reports that a limit on depth or size was exceeded.
 fn too_large(at: &Marker) -> YamlError {
-    YamlError::TooLarge(error_at(at, "the file is nested too deeply or has too many values".to_owned()))
+    YamlError::TooLarge(error_at(at, wording::file::too_deep()))
 }
 
 /// A key as an error may show it. After a typing error a key can include its value, as in `password:secret`, so it is cut there.
@@ -190,14 +191,14 @@ pub fn shown_key(key: &str) -> String {
 
 /// Editors and web pages put spaces into a text that YAML takes for letters. The parser then fails on that line or the next.
 fn syntax_error(text: &str, at: &Marker, cause: &str) -> YamlError {
-    let error = error_at(at, format!("invalid YAML: {cause}"));
+    let error = error_at(at, wording::file::invalid_yaml(cause));
     let near = text.lines().enumerate().take(error.line).skip(error.line.saturating_sub(2));
     for (index, line) in near {
         let is_other_space = |sign: &char| sign.is_whitespace() && !sign.is_ascii();
         if let Some((column, sign)) = line.chars().enumerate().find(|(_, sign)| is_other_space(sign)) {
             let name = if sign == '\u{a0}' { "a no-break space" } else { "a special space" };
-            let message =
-                format!("{}; here is {name} (U+{:04X}), so type an ordinary one", error.message, u32::from(sign));
+            let code_point = format!("{:04X}", u32::from(sign));
+            let message = wording::file::with_unusual_character(name, code_point, error.message);
             return YamlError::Syntax(LocatedError { line: index + 1, column: column + 1, message });
         }
     }
@@ -213,7 +214,7 @@ pub fn parse_boolean(text: &str) -> Option<bool> {
     }
 }
 
-fn error_at(at: &Marker, message: String) -> LocatedError {
+fn error_at(at: &Marker, message: Wording) -> LocatedError {
     LocatedError { line: at.line(), column: at.col() + 1, message }
 }
 
@@ -256,7 +257,7 @@ impl Node {
     }
 
     /// Creates an error at its location.
-    pub fn error(&self, message: impl Into<String>) -> LocatedError {
+    pub fn error(&self, message: impl Into<Wording>) -> LocatedError {
         LocatedError { line: self.line, column: self.column, message: message.into() }
     }
 
@@ -270,7 +271,7 @@ impl Node {
         match &*self.content {
             _ if self.is_null() => Ok(""),
             Content::Scalar { text, .. } => Ok(text),
-            _ => Err(self.error("expected a string; quote it if it begins with { or [")),
+            _ => Err(self.error(wording::file::expected_string())),
         }
     }
 
@@ -279,7 +280,7 @@ impl Node {
         match &*self.content {
             _ if self.is_null() => Ok(&[]),
             Content::List(nodes) => Ok(nodes),
-            _ => Err(self.error("expected a list")),
+            _ => Err(self.error(wording::file::expected_list())),
         }
     }
 
@@ -288,7 +289,7 @@ impl Node {
         match &*self.content {
             _ if self.is_null() => Ok(&[]),
             Content::Map(entries) => Ok(entries),
-            _ => Err(self.error("expected a mapping of keys to values")),
+            _ => Err(self.error(wording::file::expected_mapping())),
         }
     }
 
@@ -322,7 +323,7 @@ impl Node {
         let mut map = BTreeMap::new();
         for (key, value) in self.entries()? {
             if map.insert(key.text()?, value).is_some() {
-                return Err(key.error(format!("the key {:?} appears twice", shown_key(key.text()?))));
+                return Err(key.error(wording::file::repeated_key(shown_key(key.text()?))));
             }
         }
         Ok(map)
@@ -340,7 +341,7 @@ impl Node {
         for (key, value) in self.entries()? {
             if !allowed.contains(&key.text()?) {
                 let name = key.shown_as_key_of(value)?;
-                return Err(key.error(format!("unknown key {name:?}; allowed: {}", allowed.join(", "))));
+                return Err(key.error(wording::file::unknown_key(name, allowed.join(", "))));
             }
         }
         Ok(())

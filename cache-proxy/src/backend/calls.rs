@@ -21,6 +21,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
+use wording::Wording;
 
 /// The crate holds a request three times while it sends it: as a command, encoded, and in its write buffer.
 const REQUEST_COPIES: u64 = 3;
@@ -32,7 +33,7 @@ pub(crate) enum CallError {
     Refused(String),
     NoMemory,
     /// The text says whether the command may have been carried out.
-    Unavailable(String),
+    Unavailable(Wording),
 }
 
 /// Commands that travel together.
@@ -89,7 +90,7 @@ impl Replies {
         match self.values.get_mut(index).map_or(Value::Nil, |value| std::mem::replace(value, Value::Nil)) {
             Value::ServerError(error) => Err(CallError::Refused(error_text(&error))),
             value => T::from_redis_value(value)
-                .map_err(|_| CallError::Unavailable(outcome_unknown("sent a reply of an unexpected type"))),
+                .map_err(|_| CallError::Unavailable(outcome_unknown("sent a reply of an unexpected type").into())),
         }
     }
 
@@ -156,7 +157,7 @@ impl Backend {
             }
             (topology, _) => topology.nodes().first(),
         };
-        let node = node.ok_or_else(|| CallError::Unavailable(NO_SLOT.to_owned()))?;
+        let node = node.ok_or_else(|| CallError::Unavailable(NO_SLOT.into()))?;
         let replies = self.call_node(Arc::clone(node), &mut call).await;
         if let Some(near) = &self.near {
             for key in &call.written_keys {
@@ -183,7 +184,7 @@ impl Backend {
     /// Sends a call to one of the primaries, by its number.
     pub(crate) async fn call_at(&self, node: usize, mut call: Call) -> Result<Replies, CallError> {
         let node = self.known_topology().await?.nodes().get(node).cloned();
-        self.call_node(node.ok_or_else(|| CallError::Unavailable(NO_SLOT.to_owned()))?, &mut call).await
+        self.call_node(node.ok_or_else(|| CallError::Unavailable(NO_SLOT.into()))?, &mut call).await
     }
 
     async fn known_topology(&self) -> Result<Arc<Topology>, CallError> {
@@ -217,7 +218,7 @@ impl Backend {
                     if std::mem::take(&mut may_retry) && self.take_retry() {
                         continue;
                     }
-                    return Err(CallError::Unavailable(outcome_unknown("closed the connection")));
+                    return Err(CallError::Unavailable(outcome_unknown("closed the connection").into()));
                 }
                 Err(_) => {
                     // A healthy server may hold writes back: see CLIENT PAUSE.
@@ -225,7 +226,7 @@ impl Backend {
                         target.node.note_timeout();
                     }
                     self.mark_topology_stale();
-                    return Err(CallError::Unavailable(outcome_unknown("did not respond in time")));
+                    return Err(CallError::Unavailable(outcome_unknown("did not respond in time").into()));
                 }
             };
             let error = replies.first_error(&["MOVED", "ASK"]);
@@ -235,7 +236,7 @@ impl Backend {
                 Some(Err(_)) => break,
             }
         }
-        Err(CallError::Unavailable(TOO_MANY_REDIRECTS.to_owned()))
+        Err(CallError::Unavailable(TOO_MANY_REDIRECTS.into()))
     }
 
     async fn attempt(&self, Redirect { node, is_ask }: &Redirect, call: &mut Call) -> Result<Replies, Failure> {

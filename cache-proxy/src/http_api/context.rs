@@ -71,7 +71,11 @@ impl RequestContext {
         let Some(rules) = &self.rules else { return Ok(key.to_vec()) };
         let request = OwnedRequest::from_arguments([command.name().as_bytes(), key]);
         rules.admit(Some(command), &request.borrow(), Instant::now()).map_err(|refusal| {
-            if refusal.starts_with("NOPERM") { ApiError::NotAllowed(refusal) } else { ApiError::TooOften(refusal) }
+            if refusal.starts_with("NOPERM") {
+                ApiError::NotAllowed(refusal.into())
+            } else {
+                ApiError::TooOften(refusal)
+            }
         })?;
         Ok(rules.prefix.as_ref().map_or_else(|| key.to_vec(), |prefix| prefix.with(key)))
     }
@@ -86,10 +90,7 @@ impl RequestContext {
         self.admit(Command::Keys, b"*")?;
         match self.rules.as_ref().filter(|rules| rules.is_kept_to_some_keys()) {
             None => Ok(()),
-            Some(rules) => Err(ApiError::NotAllowed(format!(
-                "NOPERM this requires access to all keys, but service `{}` is restricted to some (cache.services)",
-                rules.name
-            ))),
+            Some(rules) => Err(ApiError::NotAllowed(wording::bridge::restricted_to_some_keys(&rules.name))),
         }
     }
 

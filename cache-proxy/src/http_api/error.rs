@@ -6,6 +6,7 @@ use axum::response::{IntoResponse, Response};
 use basics::ErrorClass;
 use http::StatusCode;
 use std::fmt::{self, Write};
+use wording::Wording;
 
 /// Why an HTTP request is refused.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -16,7 +17,7 @@ pub(super) enum ApiError {
     /// The engine or the backend replied with this Redis error.
     #[error("{0}")]
     Refused(String),
-    #[error("key not found")]
+    #[error("{}", wording::bridge::key_not_found())]
     NotFound,
     #[error(
         "no such path on the cache-proxy; see /v1/openapi.json for its API. Log search is served by the \
@@ -34,10 +35,10 @@ pub(super) enum ApiError {
     #[error("the cache or the process is out of memory; try again later")]
     NoMemory,
     #[error("{0}")]
-    Backend(String),
+    Backend(Wording),
     /// The rules of the caller's service forbid the request.
     #[error("{0}")]
-    NotAllowed(String),
+    NotAllowed(Wording),
     /// The caller is over a rate limit.
     #[error("{0}")]
     TooOften(String),
@@ -116,7 +117,12 @@ impl From<CallError> for ApiError {
 impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
         let (status, code) = self.status();
-        (status, service::ApiError::new(self.class(), self.to_string()).with_code(code)).into_response()
+        let message = match &self {
+            ApiError::Backend(message) | ApiError::NotAllowed(message) => message.clone(),
+            ApiError::NotFound => wording::bridge::key_not_found(),
+            other => other.to_string().into(),
+        };
+        (status, service::ApiError::new(self.class(), message).with_code(code)).into_response()
     }
 }
 

@@ -64,11 +64,7 @@ pub(super) fn context_keys(context: &RequestContext) -> Result<Box<dyn Keys + '_
     if context.owns_backend() {
         return Ok(Box::new(RemoteKeys::new(context, backend)));
     }
-    Err(ApiError::NotAllowed(format!(
-        "the keys of a backend belong to the tenant `default`, but this request is for `{}`; if the token allows \
-         it, set X-Scope-OrgID to `default`",
-        context.caller.tenant.as_str()
-    )))
+    Err(ApiError::NotAllowed(wording::bridge::keys_of_other_tenant(context.caller.tenant.as_str())))
 }
 
 /// Commands that only read, for one server.

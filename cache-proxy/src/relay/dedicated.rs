@@ -448,7 +448,7 @@ impl Relay {
 /// Fails the requests of a closed connection with an error, and returns its text.
 fn fail_pending(backend: &Backend, connection: &mut BackendConnection, closed: &CloseReason) -> String {
     let error = match closed {
-        CloseReason::NotConnected(error) => not_carried_out(error),
+        CloseReason::NotConnected(error) => not_carried_out(error).into(),
         CloseReason::TimedOut | CloseReason::Broken(_) => outcome_unknown(closed.event()),
     };
     for request in &connection.pending() {

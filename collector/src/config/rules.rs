@@ -2,7 +2,7 @@
 
 use super::chats::{ChatConfig, is_webhook_address};
 use super::slos::SloConfig;
-use alerts::{Language, Locale, ReceiverSettings, Route, RulesSettings, rule_files};
+use alerts::{Locale, ReceiverSettings, Route, RulesSettings, rule_files};
 use basics::TenantName;
 use model::{LabelSet, Zone};
 use rules::External;
@@ -13,6 +13,7 @@ use service::config::{Check, ConfigDuration};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
+use wording::Language;
 
 const KEY: &str = "collector.rules";
 
@@ -142,7 +143,7 @@ impl RulesConfig {
         let labels = self.external_labels.iter().map(|(name, value)| (name.as_str().into(), value.as_str().into()));
         let url = self.external_url.trim_end_matches('/').to_owned();
         RulesSettings {
-            external: External { labels: LabelSet::new(labels.collect()), url, language: self.language.into() },
+            external: External { labels: LabelSet::new(labels.collect()), url, language: self.language },
             files: self.files.clone(),
             slos: slos.iter().filter_map(|slo| slo.settings().ok()).collect(),
             notifies_incidents: self.notify_incidents,

@@ -107,7 +107,7 @@ fn client(connection: &Connection, path: &str) -> Result<ApiClient, Failure> {
     ApiClient::from_connection(connection, &format!("/api/v1/dashboards{path}"))
 }
 
-fn list(DashboardList { dashboards, problems }: DashboardList) -> Result<(), Failure> {
+fn list(DashboardList { dashboards, problems, .. }: DashboardList) -> Result<(), Failure> {
     for problem in problems {
         eprintln!("warning: {}", escaped(&problem));
     }
@@ -161,7 +161,7 @@ async fn apply(ApplyArgs { files, force, revision, check, connection }: ApplyArg
                 problems.push(format!("{}: an earlier file also has the name {:?}", file.display(), dashboard.name));
             }
             Ok(dashboard) => dashboards.push(dashboard),
-            Err(invalid) => problems.extend(invalid.problems),
+            Err(invalid) => problems.extend(invalid.problems.into_iter().map(String::from)),
         }
     }
     if !problems.is_empty() {

@@ -43,6 +43,8 @@ Match on `code`, because the message can change:
 {"error": {"class": "invalid", "code": "…", "message": "…"}}
 ```
 
+An error that people commonly meet also has `wording`: its own `code`, its `arguments`, and its text as `en` and `ko`.
+
 [OTLP](otlp.md), the [Prometheus API](metric-ingestion.md#prometheus-api) and the [Loki, Tempo and Jaeger APIs](grafana-apis.md) follow their own specifications.
 "#;
 

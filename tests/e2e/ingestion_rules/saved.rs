@@ -115,3 +115,45 @@ fn only_an_admin_saves_rules_and_they_apply_to_one_tenant() {
     assert_eq!(call(&process, &stranger, &add, &json!({ "rules": offered })).0, 200);
     assert_eq!(process.terminate(DEADLINE).unwrap().code(), Some(0));
 }
+
+#[test]
+fn the_preview_of_a_changed_share_counts_the_records_that_arrive_and_not_the_stored_sample() {
+    let dir = tempfile::tempdir().unwrap();
+    let process = start_ready(&ProcessPlan::in_dir(dir.path()));
+    let keep = |share: &str| json!({ "rules": DROP_NOISE.replace("drop", &format!("{{ keep: {share} }}")) });
+    assert_eq!(save(&process, &keep("10%")).status, 200);
+    let record = |number: u32| json!({ "body": { "stringValue": "heartbeat" }, "traceId": format!("{number:032x}") });
+    let records: Vec<Value> = (1..=4_000).map(record).collect();
+    let logs = json!({ "resourceLogs": [{ "resource": resource("web"), "scopeLogs": [{ "logRecords": records }] }] });
+    assert_eq!(post(&process, "/v1/logs", &logs.to_string()).status, 200);
+    balanced(&process);
+    for (share, want) in [("20%", 0.8), ("5%", 0.95)] {
+        let shares =
+            post(&process, "/api/v1/ingest/preview", &keep(share).to_string()).json().unwrap()["shares"].take();
+        let arrived = shares[0]["stored"].as_f64().unwrap();
+        let dropped = shares[0]["dropped"].as_f64().unwrap();
+        assert!((arrived - 4_000.0).abs() < 600.0 && (dropped / arrived - want).abs() < 0.07, "{share}: {shares}");
+    }
+    stopped_cleanly(process);
+}
+
+#[test]
+fn saved_rules_reach_neither_the_audit_records_nor_unlimited_memory() {
+    let dir = tempfile::tempdir().unwrap();
+    let process = start_ready(&ProcessPlan::in_dir(dir.path()));
+    let headers = [("content-type", "application/json"), ("x-scope-orgid", "_self")];
+    let body = json!({ "rules": DROP_NOISE }).to_string();
+    let mut connection = HttpConnection::connect(process.web, DEADLINE).unwrap();
+    let response = connection.request("POST", &format!("{SAVED}/add"), &headers, body.as_bytes()).unwrap();
+    assert!(response.status == 403 && response.text().contains("audit records"), "{}", response.text());
+
+    // Each expression is estimated at a little over 256 KiB.
+    let steps = vec!["{ parse: 'regex /(?<a>x)/' }"; 70].join(", ");
+    let costly = |name: &str| json!({ "rules": format!("rules: [{{ name: {name}, query: x, steps: [{steps}] }}]") });
+    assert_eq!(save(&process, &costly("first")).status, 200);
+    let refusal = save(&process, &costly("second")).json().unwrap()["error"].take();
+    assert_eq!(refusal["wording"]["code"], "ingestion.saved_regexes_too_large");
+    assert!(refusal["wording"]["ko"].as_str().unwrap().contains("32 MiB까지"), "{refusal}");
+    assert_eq!(read(&process, SAVED)["saved"].as_array().unwrap().len(), 1);
+    stopped_cleanly(process);
+}

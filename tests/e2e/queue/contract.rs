@@ -449,7 +449,9 @@ fn a_backlog_is_shown_with_its_consumer_and_purged(client: &Client) {
     assert_eq!((&consumers[0]["user_agent"], &consumers[0]["delivered"]), (&json!("mailer/1.0"), &json!(1)));
     client.expect_counts([3, 1, 0]);
 
-    assert_eq!(client.call("POST", "/subscriptions/billing/purge", &json!({}))["count"], 3);
+    assert_eq!(client.request("POST", "/subscriptions/billing/purge?depth_max=2", &[], &[]).status, 409);
+    client.expect_counts([3, 1, 0]);
+    assert_eq!(client.call("POST", "/subscriptions/billing/purge?depth_max=3", &json!({}))["count"], 3);
     client.expect_counts([0, 0, 0]);
     client.publish(&[], "d");
     assert_eq!(client.take_one()["data"], "d");

@@ -49,8 +49,8 @@ const CONFINED: &[(&str, AllowedIn)] = &[
     ("tonic", AllowedIn::Crates(&["service", "receivers", "api", "cache-proxy", "queue-bridge"])),
     ("hyper", AllowedIn::WithIoAnd(&[])),
     ("rustls", AllowedIn::WithIoAnd(&[])),
-    ("serde", AllowedIn::WithIoAnd(&["codecs"])),
-    ("schemars", AllowedIn::WithIoAnd(&[])),
+    ("serde", AllowedIn::WithIoAnd(&["codecs", "wording"])),
+    ("schemars", AllowedIn::WithIoAnd(&["wording"])),
     ("anyhow", AllowedIn::Crates(&["outrigger"])),
     ("clap", AllowedIn::Crates(&["outrigger", "bench", "xtask"])),
 ];

@@ -75,6 +75,7 @@ const fn with_io(name: &'static str, group: Group) -> Placement {
 pub(super) const CRATES: &[Placement] = &[
     no_io("basics", Base),
     no_io("go-template", Base),
+    no_io("wording", Base),
     no_io("yaml", Base),
     no_io("wal", Base),
     with_io("service", Base),

@@ -243,12 +243,12 @@ impl Incidents {
         let text = text.trim().replace("\r\n", "\n");
         let has_control = text.contains(|letter: char| letter.is_control() && !matches!(letter, '\n' | '\t'));
         if text.is_empty() || text.chars().count() > NOTE_CHARS_MAX || has_control {
-            let message = format!("a note must have 1 to {NOTE_CHARS_MAX} characters and no control characters");
+            let message = wording::incident::invalid_note(NOTE_CHARS_MAX);
             return Err(ApiError::parameter("text", message));
         }
         self.change_record(tenant, id, author.now, |record| {
             if record.events.iter().filter(|event| event.kind == EventKind::Note).count() >= INCIDENT_NOTES_MAX {
-                let message = format!("an incident can have at most {INCIDENT_NOTES_MAX} notes");
+                let message = wording::incident::too_many_notes(INCIDENT_NOTES_MAX);
                 return Err(ApiError::new(ErrorClass::TooLarge, message));
             }
             record.push(author.event(EventKind::Note, &text));
@@ -349,13 +349,13 @@ fn is_changed_by_hand(unsaved: &TrackedIncident, saved: &TrackedIncident) -> boo
 fn check_reopening(incident: &TrackedIncident, others: &[StoredIncident]) -> Result<(), ApiError> {
     let open = || others.iter().map(|stored| &stored.incident).filter(|other| other.closed.is_none());
     let message = if incident.closed.is_none() {
-        "this incident is already open".to_owned()
+        wording::incident::already_open()
     } else if !incident.is_dismissed {
-        "this incident has recovered; it opens again by itself if the problem returns".to_owned()
+        wording::incident::recovered()
     } else if let Some(other) = open().find(|other| other.has_cause_of(incident)) {
-        format!("the same problem is already open as the incident {}", other.id)
+        wording::incident::open_under_other_id(&other.id)
     } else if open().count() >= OPEN_INCIDENTS_MAX {
-        format!("a tenant can have at most {OPEN_INCIDENTS_MAX} open incidents; close one first")
+        wording::incident::too_many_open(OPEN_INCIDENTS_MAX)
     } else {
         return Ok(());
     };
@@ -363,11 +363,11 @@ fn check_reopening(incident: &TrackedIncident, others: &[StoredIncident]) -> Res
 }
 
 fn not_found() -> ApiError {
-    ApiError::new(ErrorClass::NotFound, "no incident has this id; it may have been deleted")
+    ApiError::new(ErrorClass::NotFound, wording::incident::not_found())
 }
 
 fn not_open() -> ApiError {
-    ApiError::new(ErrorClass::NotFound, "no open incident has this id; it may have ended meanwhile")
+    ApiError::new(ErrorClass::NotFound, wording::incident::not_open())
 }
 
 #[cfg(test)]

@@ -23,7 +23,7 @@ mod tenant_label;
 mod triage;
 
 pub use incidents::{Author, EventKind, IncidentEvent, IncidentRecord, Incidents, incident_labels};
-pub use locale::{Language, Locale};
+pub use locale::Locale;
 pub use notifier::TestResult;
 pub use notifier::deliveries::{Delivery, ReceiverHealth};
 pub use notifier::{AlertReceiver, AlertReceivers, Chat, ChatBody, ChatFormat, Notifier, ReceiverSettings, Route};

@@ -2,32 +2,9 @@
 
 use basics::Timestamp;
 use model::Zone;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use wording::Language;
 
 const NANOS_PER_SECOND: i64 = 1_000_000_000;
-
-/// The language of notifications.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
-pub enum Language {
-    /// English.
-    #[default]
-    #[serde(rename = "en")]
-    English,
-    /// Korean.
-    #[serde(rename = "ko")]
-    Korean,
-}
-
-impl Language {
-    /// Chooses the text in this language.
-    pub fn choose<T>(self, english: T, korean: T) -> T {
-        match self {
-            Language::English => english,
-            Language::Korean => korean,
-        }
-    }
-}
 
 /// How the texts of notifications are written. Labels and the timestamps of the protocols never depend on it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

@@ -4,7 +4,6 @@
 //! `default`. No rule and no data can change that.
 
 use crate::incidents::{self, IncidentRecord, Incidents, StoredIncident};
-use crate::locale::Language;
 use crate::saved_rules::{SAVED_RULES_FILE, SavedRules};
 use crate::silences::{Silence, Silences};
 use crate::slos::{CONFIGURED_SLOS_FILE, SAVED_SLOS_FILE, SavedSlo, Slos};
@@ -19,12 +18,11 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
+use wording::Language;
+use wording::Wording;
 
 /// Takes the value of a label that a rule or its data named like [`TENANT_LABEL`].
 const EXPORTED_LABEL: &str = "exported_outrigger_tenant";
-
-/// Shown while the rule files in effect are another collector's, and not the same as those of this one.
-const FILES_DIFFER: &str = "this collector's rule files differ from those of the collector that evaluates rules; use the same files on all collectors";
 
 /// The two kinds of rules. Different collectors may evaluate them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -138,13 +136,14 @@ impl RuleRegistry {
     /// Says whether the own rule files differ from those in effect. The start of that is logged.
     pub fn set_files_differ(&self, do_differ: bool) {
         if !self.do_files_differ.swap(do_differ, Ordering::Relaxed) && do_differ {
-            tracing::warn!("{FILES_DIFFER}");
+            tracing::warn!("{}", wording::alerting::rule_files_differ());
         }
     }
 
     /// What a tenant is told about that.
-    pub fn problem_of_files(&self, tenant: &TenantName) -> Option<&'static str> {
-        (self.do_files_differ.load(Ordering::Relaxed) && self.has_files(tenant)).then_some(FILES_DIFFER)
+    pub fn problem_of_files(&self, tenant: &TenantName) -> Option<Wording> {
+        (self.do_files_differ.load(Ordering::Relaxed) && self.has_files(tenant))
+            .then(wording::alerting::rule_files_differ)
     }
 
     /// Verifies those files without changing them. Gives the name of each, and its number of entries or its damage.
@@ -204,7 +203,7 @@ impl RuleRegistry {
 
     /// Writes the rules of SLOs as they are evaluated.
     pub fn slo_rules<'a>(&self, slos: impl IntoIterator<Item = &'a Slo>) -> String {
-        Slo::rule_file(slos, self.language().into())
+        Slo::rule_file(slos, self.language())
     }
 
     /// The groups that were generated for an SLO.

@@ -184,7 +184,7 @@ impl RulesSettings {
     /// The rules of the SLOs, if there are any.
     fn slo_file(&self) -> Option<FileText> {
         (!self.slos.is_empty())
-            .then(|| (CONFIGURED_SLOS_FILE.to_owned(), Ok(Slo::rule_file(&self.slos, self.locale.language.into()))))
+            .then(|| (CONFIGURED_SLOS_FILE.to_owned(), Ok(Slo::rule_file(&self.slos, self.locale.language))))
     }
 }
 

@@ -12,7 +12,6 @@ mod validation;
 pub use validation::NewRule;
 
 use crate::limits::{SAVED_RULE_ALERTS_MAX, SAVED_RULES_BYTES_MAX, SAVED_RULES_PER_TENANT_MAX};
-use crate::locale::Language;
 use basics::{ByteReader, Disk, ErrorClass, StateFormat, StateLayout, TenantName, Timestamp};
 use model::{ENVIRONMENT_KEYS, Field, Filter, GroupColumn, Pipe, Present, Signal, StatColumn};
 use rules::{AlertLimit, RuleFile};
@@ -24,6 +23,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use threshold::{Direction, RuleSource, Threshold, ThresholdUnit};
+use wording::Language;
 
 /// What stands in the place of a file's name in the groups of saved rules.
 pub const SAVED_RULES_FILE: &str = "(saved)";
@@ -274,8 +274,7 @@ impl SavedRules {
                 return Err(name_taken(&rule.name));
             }
             if rules.len() >= SAVED_RULES_PER_TENANT_MAX {
-                let message =
-                    format!("a tenant can have at most {SAVED_RULES_PER_TENANT_MAX} saved rules; remove one first");
+                let message = wording::alerting::too_many_rules(SAVED_RULES_PER_TENANT_MAX);
                 return Err(ApiError::new(ErrorClass::TooLarge, message));
             }
             rules.push(rule.clone());
@@ -296,7 +295,7 @@ impl SavedRules {
         self.0.change(tenant, |rules| {
             let index = position(rules, name)?;
             if saved_ms.is_some_and(|seen_ms| seen_ms != rules[index].saved_ms) {
-                let message = "someone else has changed this rule, so your change was not saved; open it again";
+                let message = wording::alerting::rule_changed();
                 return Err(ApiError::parameter("saved_at", message).with_code("conflict"));
             }
             if rule.name != name && rules.iter().any(|other| other.name == rule.name) {
@@ -318,12 +317,12 @@ impl SavedRules {
 
 fn position(rules: &[SavedRule], name: &str) -> Result<usize, ApiError> {
     let index = rules.iter().position(|rule| rule.name == name);
-    index.ok_or_else(|| ApiError::new(ErrorClass::NotFound, format!("there is no saved rule named {name:?}")))
+    index.ok_or_else(|| ApiError::new(ErrorClass::NotFound, wording::alerting::rule_not_found(name)))
 }
 
 /// The error for a rule whose name is in use.
 pub fn name_taken(name: &str) -> ApiError {
-    ApiError::parameter("name", format!("a rule named {name:?} already exists; choose another name"))
+    ApiError::parameter("name", wording::alerting::rule_exists(name))
 }
 
 #[cfg(test)]

@@ -275,9 +275,9 @@ impl Silences {
             silences.push(silence.clone());
             let bytes: usize = silences.iter().map(Silence::bytes).sum();
             let message = if silences.iter().filter(|silence| silence.ends_ms > now_ms).count() > SILENCES_ACTIVE_MAX {
-                "this tenant has reached the limit of active silences; end one first"
+                wording::alerting::too_many_silences()
             } else if silences.len() > SILENCES_KEPT_MAX || bytes > SILENCE_BYTES_PER_TENANT_MAX {
-                "this tenant's silences exceed the storage limit; a silence counts until two days after it ends"
+                wording::alerting::silences_too_large()
             } else {
                 return Ok(());
             };

@@ -8,10 +8,9 @@
 //! Start at [`Slos::for_tenant`].
 
 use crate::limits::{SLO_HISTORIES_MAX, SLOS_BYTES_MAX, SLOS_PER_TENANT_MAX};
-use crate::locale::Language;
 use basics::{ByteReader, Disk, ErrorClass, StateFormat, StateLayout, TenantName};
 use parking_lot::Mutex;
-use rules::{Indicator, RequestHistory, Slo, SloConfig, SummaryLanguage};
+use rules::{Indicator, RequestHistory, Slo, SloConfig};
 use service::ApiError;
 use service::tenant_file::{Entry, TenantFile, put_text};
 use std::collections::VecDeque;
@@ -100,7 +99,7 @@ impl Slos {
                 return Ok(());
             }
             if all.len() >= SLOS_PER_TENANT_MAX {
-                let message = format!("a tenant can have at most {SLOS_PER_TENANT_MAX} saved SLOs; remove one first");
+                let message = wording::alerting::too_many_slos(SLOS_PER_TENANT_MAX);
                 return Err(ApiError::new(ErrorClass::TooLarge, message));
             }
             all.push(new.clone());
@@ -156,24 +155,15 @@ impl Slos {
 
 /// The error for a name that no SLO has.
 pub fn slo_not_found(name: &str) -> ApiError {
-    ApiError::new(ErrorClass::NotFound, format!("there is no SLO named {name:?}"))
+    ApiError::new(ErrorClass::NotFound, wording::alerting::slo_not_found(name))
 }
 
 fn name_taken(name: &str) -> ApiError {
-    ApiError::parameter("name", format!("an SLO named {name:?} already exists; change it, or choose another name"))
+    ApiError::parameter("name", wording::alerting::slo_exists(name))
 }
 
 fn configured_error(name: &str) -> ApiError {
-    ApiError::parameter(
-        "name",
-        format!("the SLO {name:?} is defined in the configuration; change it in collector.slos"),
-    )
-}
-
-impl From<Language> for SummaryLanguage {
-    fn from(language: Language) -> SummaryLanguage {
-        language.choose(SummaryLanguage::English, SummaryLanguage::Korean)
-    }
+    ApiError::parameter("name", wording::alerting::slo_is_configured(name))
 }
 
 impl Entry for SavedSlo {

@@ -53,8 +53,7 @@ impl ExceptionTriage {
         self.0.change(tenant, |all| {
             all.retain(|old| old.name != new.name && old.triage.state(None, now) != TriageState::Open);
             if all.len() >= TRIAGE_PER_TENANT_MAX {
-                let message =
-                    format!("a tenant can ignore at most {TRIAGE_PER_TENANT_MAX} exceptions; reopen one first");
+                let message = wording::incident::too_many_ignored_exceptions(TRIAGE_PER_TENANT_MAX);
                 let oldest = all.iter().position(|old| matches!(old.triage.decision, Decision::Resolved { .. }));
                 all.remove(oldest.ok_or_else(|| ApiError::new(ErrorClass::TooLarge, message))?);
             }

@@ -66,7 +66,7 @@ struct GroupContext<'a> {
 
 impl Problem {
     pub(crate) fn new(file: &str, LocatedError { line, column, message }: LocatedError) -> Problem {
-        Problem { location: format!("{file}:{line}:{column}"), message, is_warning: false }
+        Problem { location: format!("{file}:{line}:{column}"), message: message.into(), is_warning: false }
     }
 }
 
@@ -93,7 +93,11 @@ impl RuleFile {
             // Texts become syntax trees, and each value may become a problem that repeats the name of the file.
             let bytes = expanded_bytes(&groups)?.saturating_mul(PARSED_BYTES_PER_BYTE + name.len() / 4);
             let held = watch.holds(isize::try_from(bytes).unwrap_or(isize::MAX));
-            held.map(|()| groups).map_err(|error| LocatedError { line: 1, column: 1, message: error.to_string() })
+            held.map(|()| groups).map_err(|error| LocatedError {
+                line: 1,
+                column: 1,
+                message: error.to_string().into(),
+            })
         });
         let groups = match groups {
             Ok(groups) => groups,
@@ -134,7 +138,7 @@ impl RuleFile {
             let Err(error) = search.request(0).and_then(|request| records.search(&request)) else { continue };
             let (line, column) = search.position;
             let message = format!("rule {:?}: search: {error}", state.rule.name());
-            let problem = Problem::new(&self.name, LocatedError { line, column, message });
+            let problem = Problem::new(&self.name, LocatedError { line, column, message: message.into() });
             *state = RuleState::new(invalid(state.rule.kind.clone(), search.text(), &problem));
             self.problems.push(problem);
         }
@@ -167,7 +171,7 @@ impl RuleFile {
 
     fn note(&mut self, subject: &str, error: LocatedError) -> &mut Problem {
         let message = format!("{subject:.QUOTED_NAME_CHARS_MAX$}: {}", error.message);
-        self.problems.push(Problem::new(&self.name, LocatedError { message, ..error }));
+        self.problems.push(Problem::new(&self.name, LocatedError { message: message.into(), ..error }));
         self.problems.last_mut().expect("it was pushed in the line above")
     }
 

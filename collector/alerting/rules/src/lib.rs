@@ -53,7 +53,7 @@ pub use search::{
 };
 pub use slo::{
     Counts, ErrorBudget, FAST_BURN_ALERT, Indicator, RequestHistory, SLO_PERIOD, SLOW_BURN_ALERT, Slo, SloConfig,
-    SloError, SummaryLanguage,
+    SloError,
 };
 pub use template::{External, Notification, Template, TemplateError, strip_markup};
 pub use unit_test::{TestFile, TestReport};

@@ -11,13 +11,13 @@ pub(crate) fn documents(text: &str) -> Result<Vec<Node>, LocatedError> {
     match yaml::documents(text, settings) {
         Ok(documents) => Ok(documents.into_iter().map(|document| document.root).collect()),
         Err(YamlError::Syntax(error)) => {
-            Err(LocatedError { message: error.message + quoting_tip(text, error.line), ..error })
+            Err(LocatedError { message: format!("{}{}", error.message, quoting_tip(text, error.line)).into(), ..error })
         }
         Err(YamlError::Expansion(error)) => Err(error),
         Err(YamlError::TooLarge(error)) => {
             let message =
                 format!("with its aliases expanded, the file exceeds {YAML_BYTES_MAX} bytes or {DEPTH_MAX} levels");
-            Err(LocatedError { message, ..error })
+            Err(LocatedError { message: message.into(), ..error })
         }
     }
 }

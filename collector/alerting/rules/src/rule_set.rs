@@ -18,10 +18,10 @@ use crate::file::{RuleFile, UNREADABLE_GROUP};
 use crate::group::{EvaluationResult, Group, GroupView, LendSink, RuleState};
 use crate::querier::Querier;
 use crate::rule::RuleKind;
-use crate::slo::SummaryLanguage;
 use crate::template::External;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
+use wording::Language;
 
 pub use saved::ALERT_STATE_FORMAT;
 
@@ -162,12 +162,10 @@ impl RuleSet {
 }
 
 /// Replaces the texts of an alert that ends with its rule. Its last value would read as the reason for a recovery.
-fn describe_removal(alert: &mut Alert, language: SummaryLanguage) {
+fn describe_removal(alert: &mut Alert, language: Language) {
     let text = match language {
-        SummaryLanguage::English => "The rule was deleted or renamed, so its alert has ended. The problem may go on.",
-        SummaryLanguage::Korean => {
-            "규칙이 삭제되었거나 이름이 바뀌어 알림을 종료합니다. 문제는 계속되고 있을 수 있습니다."
-        }
+        Language::English => "The rule was deleted or renamed, so its alert has ended. The problem may go on.",
+        Language::Korean => "규칙이 삭제되었거나 이름이 바뀌어 알림을 종료합니다. 문제는 계속되고 있을 수 있습니다.",
     };
     // A receiver's template may show any one of these, so each that the rule had gets the text.
     for (name, old) in &mut alert.annotations {

@@ -15,10 +15,11 @@ mod rule_text;
 
 pub use history::{Counts, ErrorBudget, RequestHistory};
 pub use indicator::Indicator;
-pub use rule_text::{FAST_BURN_ALERT, SLOW_BURN_ALERT, SummaryLanguage};
+pub use rule_text::{FAST_BURN_ALERT, SLOW_BURN_ALERT};
 
 use crate::limits::{SLO_LATENCY_MAX, SLO_NAME_CHARS_MAX, SLO_TEXT_CHARS_MAX};
 use std::time::Duration;
+use wording::Wording;
 
 /// The period of every SLO.
 pub const SLO_PERIOD: Duration = Duration::from_secs(30 * 86_400);
@@ -49,9 +50,9 @@ pub struct Slo {
 
 /// Why an SLO is not valid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{}", self.wording())]
 pub enum SloError {
     /// The text of this field is missing, too long or not one line.
-    #[error("{field} must be one line of 1 to {chars_max} characters")]
     Text {
         /// Its key in the configuration and in the API.
         field: &'static str,
@@ -59,14 +60,21 @@ pub enum SloError {
         chars_max: usize,
     },
     /// The objective is out of range, or too precise.
-    #[error("objective must be a percentage from 50 to 99.9999 with at most four decimals, such as 99.9")]
     Objective,
     /// The latency threshold is out of range, or too precise.
-    #[error("latency must be a duration in whole microseconds of at most 1h, such as 300ms")]
     Latency,
 }
 
 impl SloError {
+    /// The message in each language.
+    pub fn wording(&self) -> Wording {
+        match self {
+            SloError::Text { field, chars_max } => wording::storage::invalid_line(field, chars_max),
+            SloError::Objective => wording::alerting::invalid_objective(),
+            SloError::Latency => wording::alerting::invalid_latency(),
+        }
+    }
+
     /// The key of the invalid field, in the configuration and in the API.
     pub fn field(&self) -> &'static str {
         match self {

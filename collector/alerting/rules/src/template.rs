@@ -57,7 +57,7 @@ pub struct External {
     /// `$externalURL`.
     pub url: String,
     /// The language of the texts that Outrigger itself writes into alerts.
-    pub language: crate::slo::SummaryLanguage,
+    pub language: wording::Language,
 }
 
 impl Template {

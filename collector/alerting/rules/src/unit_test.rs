@@ -96,7 +96,8 @@ impl TestFile {
             let ended = run.run(groups.clone());
             let name = test.get("name").and_then(|name| name.text().ok());
             let name = name.map_or(format!("test {number}"), |name| format!("test {name:?}"));
-            let named = |error: LocatedError| LocatedError { message: format!("{name}: {}", error.message), ..error };
+            let named =
+                |error: LocatedError| LocatedError { message: format!("{name}: {}", error.message).into(), ..error };
             outcomes.extend(run.outcomes.into_iter().chain(ended.err().map(Err)).map(|outcome| outcome.map_err(named)));
         }
         Ok(outcomes)

@@ -12,6 +12,7 @@ use basics::Timestamp;
 use chrono::{DateTime, NaiveDate};
 use model::Zone;
 use std::fmt;
+use wording::Wording;
 
 pub(crate) const DAY_NANOS: i64 = 86_400 * 1_000_000_000;
 const MONTHS: [&str; 12] = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"];
@@ -25,13 +26,22 @@ pub struct TimeFormat {
 
 /// Why a text is no format.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{}", self.wording())]
 pub enum TimeFormatError {
     /// It has a letter or a `%` directive without a meaning.
-    #[error("`{0}` is not supported in a time format; put literal text in single quotes, as in yyyy-MM-dd'T'HH:mm:ss")]
     Unknown(String),
     /// It lacks a part that every time needs.
-    #[error("the format has no {0}; write it like yyyy-MM-dd HH:mm:ss.SSS (MM is the month, and mm the minute)")]
     Lacks(&'static str),
+}
+
+impl TimeFormatError {
+    /// The message in each language.
+    pub fn wording(&self) -> Wording {
+        match self {
+            TimeFormatError::Unknown(directive) => wording::ingestion::unknown_time_directive(directive),
+            TimeFormatError::Lacks(part) => wording::ingestion::incomplete_time_format(part),
+        }
+    }
 }
 
 /// A time as a text shows it.

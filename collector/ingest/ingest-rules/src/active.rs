@@ -9,6 +9,7 @@ use parking_lot::RwLock;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use wording::Wording;
 
 /// The current rules of a collector.
 #[derive(Debug, Default)]
@@ -27,7 +28,7 @@ pub struct ActiveRules {
 #[derive(Debug, Default)]
 struct FileState {
     rules: Vec<Arc<Rule>>,
-    error: Option<String>,
+    error: Option<Wording>,
 }
 
 impl ActiveRules {
@@ -54,12 +55,12 @@ impl ActiveRules {
     }
 
     /// Notes why the file cannot be loaded. Its earlier rules stay in effect.
-    pub fn note_error(&self, error: String) {
+    pub fn note_error(&self, error: Wording) {
         self.file.write().get_or_insert_default().error = Some(error);
     }
 
     /// Why the file as it is now is not in effect.
-    pub fn error(&self) -> Option<String> {
+    pub fn error(&self) -> Option<Wording> {
         self.file.read().as_ref()?.error.clone()
     }
 

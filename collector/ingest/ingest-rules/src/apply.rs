@@ -18,6 +18,7 @@ use model::Signal;
 use model::limits::STRUCTURED_BODY_BYTES_MAX;
 use record_store::RecordColumns;
 use std::sync::Arc;
+use wording::Wording;
 
 /// The circumstances of a request.
 pub struct Context<'a> {
@@ -56,7 +57,7 @@ pub struct RuleCount {
     /// Those of them that it left unchanged, because a step failed.
     pub failed: u64,
     /// Why a step failed for one of them.
-    pub problem: Option<String>,
+    pub problem: Option<Wording>,
 }
 
 /// Why rules could not be applied. Nothing of the request may be stored then.
@@ -225,7 +226,7 @@ impl Pass<'_> {
                     Err(StepError::Stopped(reason)) => stop = Some(reason),
                     Err(error) => {
                         count.failed += 1;
-                        count.problem.get_or_insert_with(|| error.to_string());
+                        count.problem.get_or_insert_with(|| error.wording());
                     }
                 }
             }

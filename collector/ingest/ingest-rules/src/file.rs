@@ -2,32 +2,32 @@
 
 use crate::limits::{FILE_BYTES_MAX, PATTERNS_MAX, PERCENT_MIN, RULES_MAX, STEPS_MAX};
 use crate::pattern::Pattern;
-use crate::rule::{QueryProblem, Rule, Source, Step, Syntax, Target};
+use crate::rule::{Rule, Source, Step, Syntax, Target, at_character};
 use crate::sampling::Sampler;
 use basics::{TenantName, Timestamp};
 use log_parser::level;
 use log_parser::time_format::TimeFormat;
 use model::{BodyPath, Field, ParseSyntax, Pipe, Signal, Value, Zone, json};
 use std::mem::discriminant;
+use wording::Wording;
 use yaml::{Content, LocatedError, Node, YamlError};
 
 const STEPS: [&str; 12] =
     ["parse", "time", "level", "message", "trace_id", "span_id", "set", "rename", "number", "remove", "keep", "drop"];
-const LEVELS: &str = "expected a level: trace, debug, info, warn, error or fatal";
 /// A `parse` step is what follows this in a query.
 const PARSE_PIPE: &str = "* | parse ";
 const NAME_CHARACTERS_MAX: usize = 64;
 
 /// What is wrong with a file of rules, and where.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("line {line}, column {column}: {message}")]
+#[error("{}", self.wording())]
 pub struct RuleError {
     /// Counted from 1.
     pub line: usize,
     /// Counted from 1, in characters.
     pub column: usize,
     /// What is wrong.
-    pub message: String,
+    pub message: Wording,
 }
 
 /// Is asked before each regular expression is compiled, with the memory that it will take in bytes. False ends the reading.
@@ -42,6 +42,13 @@ pub fn parse_rules(text: &str, admit: Admit<'_>) -> Result<Vec<Rule>, Vec<RuleEr
     let mut reader = Reader { admit, rules: Vec::new(), pattern_count: 0 };
     let errors: Vec<RuleError> = nodes.iter().filter_map(|node| reader.rule(node).err()).map(RuleError::from).collect();
     if errors.is_empty() { Ok(reader.rules) } else { Err(errors) }
+}
+
+impl RuleError {
+    /// The message with its position.
+    pub fn wording(&self) -> Wording {
+        wording::file::at_position(self.line, self.column, self.message.clone())
+    }
 }
 
 impl From<LocatedError> for RuleError {
@@ -62,13 +69,13 @@ impl Reader<'_> {
         let name_node = required(node, "name")?;
         let name = name_node.text()?;
         if let Some(sign) = name.chars().find(|sign| !sign.is_alphanumeric() && !matches!(sign, '-' | '_' | ' ')) {
-            return Err(name_node.error(format!("a name has letters, digits, spaces, - and _, but not {sign:?}")));
+            return Err(name_node.error(wording::ingestion::invalid_character_in_name(format!("{sign:?}"))));
         }
         if name.trim().is_empty() || name.chars().count() > NAME_CHARACTERS_MAX {
-            return Err(name_node.error(format!("a name has 1 to {NAME_CHARACTERS_MAX} characters")));
+            return Err(name_node.error(wording::ingestion::invalid_name_length(NAME_CHARACTERS_MAX)));
         }
         if self.rules.iter().any(|rule| *rule.name == *name) {
-            return Err(name_node.error(format!("the name {name} is used twice")));
+            return Err(name_node.error(wording::ingestion::repeated_name(name)));
         }
         let mut tenants = Vec::new();
         for tenant in node.get("tenants").map(one_or_more).unwrap_or_default() {
@@ -78,8 +85,7 @@ impl Reader<'_> {
         self.admit_regexes(query, query.text()?)?;
         for signal in signals(node)? {
             let steps = self.steps(required(node, "steps")?, signal)?;
-            let rule =
-                Rule::new(name, signal, query.text()?, steps).map_err(|problem| query.error(problem.to_string()))?;
+            let rule = Rule::new(name, signal, query.text()?, steps).map_err(|problem| query.error(problem))?;
             self.rules.push(Rule { tenants: tenants.clone(), ..rule });
         }
         Ok(())
@@ -89,18 +95,16 @@ impl Reader<'_> {
         let mut steps = Vec::new();
         for node in list.list()? {
             if matches!(steps.last(), Some(Step::Drop)) {
-                return Err(node.error("no step can follow drop"));
+                return Err(node.error(wording::ingestion::step_after_drop()));
             }
             let read = self.step(node, signal)?;
             if signal == Signal::Spans && read.iter().any(is_only_for_logs) {
-                return Err(node.error("a rule for traces can change only attributes and the service"));
+                return Err(node.error(wording::ingestion::step_not_for_traces()));
             }
             steps.extend(read);
         }
         if !(1..=STEPS_MAX).contains(&steps.len()) {
-            return Err(
-                list.error(format!("a rule needs 1 to {STEPS_MAX} steps, counting each field that is set or removed"))
-            );
+            return Err(list.error(wording::ingestion::invalid_step_count(STEPS_MAX)));
         }
         add_implied_steps(&mut steps, signal);
         Ok(steps)
@@ -109,10 +113,10 @@ impl Reader<'_> {
     fn step(&mut self, node: &Node, signal: Signal) -> Result<Vec<Step>, LocatedError> {
         match node.text() {
             Ok("drop") => return Ok(vec![Step::Drop]),
-            Ok(_) => return Err(node.error("expected drop, or a step with a value, such as `parse: json`")),
+            Ok(_) => return Err(node.error(wording::ingestion::invalid_step())),
             Err(_) => node.allow_keys(&STEPS)?,
         }
-        let [(key, value)] = node.entries()? else { return Err(node.error("begin each step with a dash of its own")) };
+        let [(key, value)] = node.entries()? else { return Err(node.error(wording::ingestion::steps_without_dash())) };
         match key.text()? {
             "parse" => Ok(vec![self.parse_step(value)?]),
             "set" => value.entries()?.iter().map(|(name, constant)| set_step(name, constant)).collect(),
@@ -121,7 +125,7 @@ impl Reader<'_> {
             "remove" => one_or_more(value).iter().map(remove_step).collect(),
             "keep" => Ok(vec![keep_step(value, signal)?]),
             "drop" if value.text().ok().and_then(yaml::parse_boolean) == Some(true) => Ok(vec![Step::Drop]),
-            "drop" => Err(value.error("write `- drop`, and select the records in the rule's query")),
+            "drop" => Err(value.error(wording::ingestion::drop_with_value())),
             name => Ok(vec![take_step(name, value)?]),
         }
     }
@@ -131,15 +135,15 @@ impl Reader<'_> {
         let query = format!("{PARSE_PIPE}{text}");
         self.admit_regexes(node, &query)?;
         let (_, pipes) = search_lang::parse_pipeline(&query, Timestamp(0))
-            .map_err(|error| node.error(QueryProblem::from_syntax(error, text, PARSE_PIPE.len()).to_string()))?;
+            .map_err(|error| node.error(at_character(error, text, PARSE_PIPE.len())))?;
         let [Pipe::Parse { syntax, from }] = &pipes[..] else {
-            return Err(node.error("a step has one parse; add a further step in place of a pipe"));
+            return Err(node.error(wording::ingestion::pipe_in_parse()));
         };
         let syntax = match syntax {
             ParseSyntax::Json => Syntax::Json,
             ParseSyntax::Logfmt => Syntax::Logfmt,
             ParseSyntax::Regex(_) if self.pattern_count == PATTERNS_MAX => {
-                return Err(node.error(format!("a file may parse with at most {PATTERNS_MAX} regular expressions")));
+                return Err(node.error(wording::ingestion::too_many_regexes(PATTERNS_MAX)));
             }
             ParseSyntax::Regex(regex) => {
                 self.pattern_count += 1;
@@ -153,7 +157,7 @@ impl Reader<'_> {
         if (self.admit)(0) && (self.admit)(search_lang::regex_bytes(query, Timestamp(0).into())) {
             return Ok(());
         }
-        Err(node.error("not enough time or memory for the regular expressions; try fewer rules at once"))
+        Err(node.error(wording::ingestion::regexes_too_costly()))
     }
 }
 
@@ -166,19 +170,19 @@ fn rule_nodes(text: &str) -> Result<Vec<Node>, LocatedError> {
     };
     let documents = yaml::documents(text, settings).map_err(|error| match error {
         YamlError::Syntax(error) => {
-            LocatedError { message: format!("{}; put a query or a pattern in single quotes", error.message), ..error }
+            LocatedError { message: wording::ingestion::with_quoting_advice(error.message), ..error }
         }
         YamlError::Expansion(error) | YamlError::TooLarge(error) => error,
     })?;
     // An editor empties a file while it saves, and a reload must not take that for the end of all rules.
     let [document] = &documents[..] else {
-        let message = "expected one YAML document with a list under `rules`; write `rules: []` for none".to_owned();
+        let message = wording::ingestion::not_one_document();
         return Err(LocatedError { line: 1, column: 1, message });
     };
     document.root.allow_keys(&["rules"])?;
     let nodes = document.root.list_for("rules")?;
     match nodes.get(RULES_MAX) {
-        Some(excess) => Err(excess.error(format!("a file may have at most {RULES_MAX} rules"))),
+        Some(excess) => Err(excess.error(wording::ingestion::too_many_rules(RULES_MAX))),
         None => Ok(nodes.to_vec()),
     }
 }
@@ -198,7 +202,7 @@ fn signals(rule: &Node) -> Result<Vec<Signal>, LocatedError> {
         ["logs"] => Ok(vec![Signal::Logs]),
         ["traces" | "spans"] => Ok(vec![Signal::Spans]),
         ["logs", "traces" | "spans"] | ["traces" | "spans", "logs"] => Ok(vec![Signal::Logs, Signal::Spans]),
-        _ => Err(node.error("expected logs, traces or [logs, traces]")),
+        _ => Err(node.error(wording::ingestion::invalid_signal())),
     }
 }
 
@@ -220,21 +224,24 @@ fn read_options(node: &Node, target: &mut Target) -> Result<(), LocatedError> {
     match target {
         Target::Time { format, zone } => {
             node.allow_keys(&["from", "format", "zone"]).map_err(|error| LocatedError {
-                message: format!("{}; a format with a comma needs quotes", error.message),
+                message: wording::ingestion::with_comma_advice(error.message),
                 ..error
             })?;
             if let Some(node) = node.get("format") {
-                *format = Some(TimeFormat::new(node.text()?).map_err(|error| node.error(error.to_string()))?);
+                *format = Some(TimeFormat::new(node.text()?).map_err(|error| node.error(error.wording()))?);
             }
             if let Some(node) = node.get("zone") {
-                let expected = "expected UTC, an offset such as +09:00, or a name such as Asia/Seoul";
+                let expected = wording::ingestion::invalid_zone();
                 *zone = Some(Zone::parse(node.text()?).ok_or_else(|| node.error(expected))?);
             }
         }
         Target::Level(names) => {
             node.allow_keys(&["from", "map"])?;
             for (name, node) in node.map_for("map")? {
-                names.push((name.into(), level::from_text(node.text()?).ok_or_else(|| node.error(LEVELS))?));
+                names.push((
+                    name.into(),
+                    level::from_text(node.text()?).ok_or_else(|| node.error(wording::ingestion::invalid_level()))?,
+                ));
             }
         }
         Target::Message | Target::TraceId | Target::SpanId | Target::Attribute(_) | Target::Resource(_) => {
@@ -248,7 +255,7 @@ fn set_step(name: &Node, constant: &Node) -> Result<Step, LocatedError> {
     let text = constant.text()?;
     let target = target(name)?;
     if matches!(target, Target::Level(_)) && level::from_text(text).is_none() {
-        return Err(constant.error(LEVELS));
+        return Err(constant.error(wording::ingestion::invalid_level()));
     }
     // As in YAML, a number or a boolean without quotes keeps its type. A version such as 1.10 stays a text.
     let is_plain = matches!(constant.content(), Content::Scalar { is_plain: true, .. });
@@ -264,7 +271,7 @@ fn rename_step(from: &Node, to: &Node) -> Result<Step, LocatedError> {
 fn remove_step(node: &Node) -> Result<Step, LocatedError> {
     match source_field(field_name(node)?) {
         Field::Attribute(key) => Ok(Step::Remove(key)),
-        _ => Err(node.error("remove takes attributes; to hide a part of the line, use collector.mask")),
+        _ => Err(node.error(wording::ingestion::removes_part_of_line())),
     }
 }
 
@@ -278,14 +285,13 @@ fn keep_step(node: &Node, signal: Signal) -> Result<Step, LocatedError> {
             "" => {}
             "keep" => keeps_problems = true,
             "sample" => keeps_problems = false,
-            _ => return Err(required(node, "problems")?.error("expected keep or sample")),
+            _ => return Err(required(node, "problems")?.error(wording::ingestion::invalid_problems())),
         }
     }
     let percent = share.text()?.strip_suffix('%').and_then(|number| number.trim().parse::<f64>().ok());
     match percent.filter(|percent| (PERCENT_MIN..=100.0).contains(percent)) {
         Some(percent) => Ok(Step::Keep(Sampler { rate: 100.0 / percent, keeps_problems })),
-        None => Err(share
-            .error(format!("expected a share from {PERCENT_MIN}% to 100%, such as 10%; to keep nothing, use drop"))),
+        None => Err(share.error(wording::ingestion::invalid_share(PERCENT_MIN))),
     }
 }
 
@@ -327,9 +333,7 @@ fn is_only_for_logs(step: &Step) -> bool {
 
 fn target(node: &Node) -> Result<Target, LocatedError> {
     match field_name(node)? {
-        name if name.starts_with("body.") => {
-            Err(node.error("a rule cannot change a part of the line; name an attribute"))
-        }
+        name if name.starts_with("body.") => Err(node.error(wording::ingestion::changes_part_of_line())),
         name => Ok(Target::from_name(name)),
     }
 }
@@ -344,7 +348,9 @@ fn source_field(name: &str) -> Field {
 }
 
 fn field_name(node: &Node) -> Result<&str, LocatedError> {
-    Some(node.text()?).filter(|name| !name.is_empty()).ok_or_else(|| node.error("expected the name of a field"))
+    Some(node.text()?)
+        .filter(|name| !name.is_empty())
+        .ok_or_else(|| node.error(wording::ingestion::field_name_missing()))
 }
 
 fn one_or_more(node: &Node) -> &[Node] {
@@ -352,5 +358,5 @@ fn one_or_more(node: &Node) -> &[Node] {
 }
 
 fn required<'n>(node: &'n Node, key: &str) -> Result<&'n Node, LocatedError> {
-    node.get(key).ok_or_else(|| node.error(format!("`{key}` is missing")))
+    node.get(key).ok_or_else(|| node.error(wording::file::missing_key(key)))
 }

@@ -3,10 +3,11 @@
 use crate::pattern::Pattern;
 use crate::sampling::Sampler;
 use basics::{TenantName, Timestamp};
-use filter::{CompiledFilter, QueryError};
+use filter::CompiledFilter;
 use log_parser::time_format::TimeFormat;
 use model::{Field, Filter, Present, Signal, Value, Zone};
 use std::sync::Arc;
+use wording::Wording;
 
 /// The attribute that keeps a line whose body was replaced. Source: OpenTelemetry's semantic conventions for logs.
 pub const ORIGINAL_KEY: &str = "log.record.original";
@@ -76,38 +77,16 @@ pub(crate) enum Target {
     Resource(Box<str>),
 }
 
-/// Why a query cannot select the records of a rule.
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum QueryProblem {
-    /// It has an error.
-    #[error("at character {column}: {error}")]
-    Syntax {
-        /// Counted from 1.
-        column: usize,
-        /// What is wrong.
-        error: search_lang::SearchLangError,
-    },
-    /// It is too large.
-    #[error(transparent)]
-    Query(#[from] QueryError),
-    /// It has a time such as `-1h`.
-    #[error("relative times are not supported here, because they would be evaluated only at start-up")]
-    RelativeTime,
-    /// It is empty, or a query such as `*`.
-    #[error("the query would drop every record")]
-    MatchesAll,
-}
-
 impl Rule {
-    pub(crate) fn new(name: &str, signal: Signal, query: &str, steps: Vec<Step>) -> Result<Rule, QueryProblem> {
+    pub(crate) fn new(name: &str, signal: Signal, query: &str, steps: Vec<Step>) -> Result<Rule, Wording> {
         let filter = parse_query(query, signal, Timestamp::from_seconds(1_700_000_000))?;
         if filter != parse_query(query, signal, Timestamp::from_seconds(1_800_000_000))? {
-            return Err(QueryProblem::RelativeTime);
+            return Err(wording::ingestion::relative_time());
         }
         if constant_result(&filter) == Some(true) && matches!(steps.first(), Some(Step::Drop)) {
-            return Err(QueryProblem::MatchesAll);
+            return Err(wording::ingestion::drops_everything());
         }
-        CompiledFilter::compile(&filter)?;
+        CompiledFilter::compile(&filter).map_err(|error| error.to_string())?;
         Ok(Rule { name: name.into(), signal, tenants: Vec::new(), filter, steps })
     }
 
@@ -147,17 +126,14 @@ impl Target {
     }
 }
 
-impl QueryProblem {
-    /// Places an error in `text`, before which the parser was given `skipped_bytes`.
-    pub(crate) fn from_syntax(error: search_lang::SearchLangError, text: &str, skipped_bytes: usize) -> QueryProblem {
-        let before = text.get(..error.span.start.saturating_sub(skipped_bytes)).unwrap_or("");
-        QueryProblem::Syntax { column: before.chars().count() + 1, error }
-    }
+/// Places an error in `text`, before which the parser was given `skipped_bytes`.
+pub(crate) fn at_character(error: search_lang::SearchLangError, text: &str, skipped_bytes: usize) -> Wording {
+    let before = text.get(..error.span.start.saturating_sub(skipped_bytes)).unwrap_or("");
+    wording::search::at_character(before.chars().count() + 1, error.into_wording())
 }
 
-fn parse_query(query: &str, signal: Signal, now: Timestamp) -> Result<Filter, QueryProblem> {
-    search_lang::parse(query, Present { signal, ..now.into() })
-        .map_err(|error| QueryProblem::from_syntax(error, query, 0))
+fn parse_query(query: &str, signal: Signal, now: Timestamp) -> Result<Filter, Wording> {
+    search_lang::parse(query, Present { signal, ..now.into() }).map_err(|error| at_character(error, query, 0))
 }
 
 /// The result of a filter, if its operators alone make it the same for every record.

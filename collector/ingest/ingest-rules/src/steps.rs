@@ -17,40 +17,50 @@ use mask::MaskRule;
 use model::{Field, LineSyntax, Value, Zone};
 use std::borrow::Cow;
 use std::ops::Range;
+use wording::Wording;
 
 /// Zones are a multiple of a quarter of an hour from UTC, and at most 14 hours.
 const ZONE_STEP_NANOS: u64 = 900 * 1_000_000_000;
 const ZONE_STEPS_MAX: u64 = 14 * 4;
 
 /// Why a step failed. No variant quotes the record, whose secrets are not masked yet.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug)]
 pub(crate) enum StepError<'a> {
-    #[error("the record has no field {}", .0.column_name())]
     Missing(&'a Field),
-    #[error("the pattern does not match {}", .0.column_name())]
     NoMatch(&'a Field),
-    #[error("{} is not {}", .0.column_name(), .1)]
-    OtherSyntax(&'a Field, &'static str),
-    #[error("the time does not have the format {0}")]
+    NotJson(&'a Field),
+    NotLogfmt(&'a Field),
     OtherFormat(&'a TimeFormat),
-    #[error("the time has an unknown format; name it with `format`")]
     UnknownFormat,
-    #[error("the time is in the future; check `zone` and `format`")]
     Future,
-    #[error("the time is older than the retention period; check `format`")]
     Expired,
-    #[error("{0} is not a number")]
     NoNumber(&'a str),
-    #[error("the level is unknown; add it to `map`")]
     Level,
-    #[error("the id is not 16 or 32 hexadecimal digits")]
     Id,
-    #[error("the record would be too large, or have too many attributes")]
     TooLarge,
-    #[error("the record has too many secrets to follow them into its new fields")]
     Secrets,
-    #[error("time or memory has run out")]
     Stopped(Stop),
+}
+
+impl StepError<'_> {
+    pub(crate) fn wording(&self) -> Wording {
+        match self {
+            StepError::Missing(field) => wording::step::missing_field(field.column_name()),
+            StepError::NoMatch(field) => wording::step::no_match(field.column_name()),
+            StepError::NotJson(field) => wording::step::not_json(field.column_name()),
+            StepError::NotLogfmt(field) => wording::step::not_logfmt(field.column_name()),
+            StepError::OtherFormat(format) => wording::step::other_time_format(format),
+            StepError::UnknownFormat => wording::step::unknown_time_format(),
+            StepError::Future => wording::step::future_time(),
+            StepError::Expired => wording::step::expired_time(),
+            StepError::NoNumber(field) => wording::step::not_a_number(field),
+            StepError::Level => wording::step::unknown_level(),
+            StepError::Id => wording::step::invalid_id(),
+            StepError::TooLarge => wording::step::record_too_large(),
+            StepError::Secrets => wording::step::too_many_secrets(),
+            StepError::Stopped(_) => wording::step::stopped(),
+        }
+    }
 }
 
 /// What the steps for all records of a request share.
@@ -129,11 +139,13 @@ impl<'g> StepRunner<'g> {
                 }
                 return self.set_groups(pattern, &text, record);
             }
-            (Syntax::Json, FieldValue::Text(text)) => parse_json(Value::Str(text.into())).ok_or("a JSON object"),
-            (Syntax::Json, FieldValue::Other(value)) => parse_json(value).ok_or("a JSON object"),
-            (Syntax::Logfmt, value) => parse_logfmt(&value.into_text()).ok_or("logfmt"),
+            (Syntax::Json, FieldValue::Text(text)) => {
+                parse_json(Value::Str(text.into())).ok_or(StepError::NotJson(from))
+            }
+            (Syntax::Json, FieldValue::Other(value)) => parse_json(value).ok_or(StepError::NotJson(from)),
+            (Syntax::Logfmt, value) => parse_logfmt(&value.into_text()).ok_or(StepError::NotLogfmt(from)),
         };
-        for (name, value) in fields.map_err(|expected| StepError::OtherSyntax(from, expected))? {
+        for (name, value) in fields? {
             record.changes.attributes.set(Cow::Owned(name), Some(value.into()));
         }
         Ok(())

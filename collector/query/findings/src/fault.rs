@@ -347,7 +347,7 @@ pub struct FaultStats {
 
 impl Fault {
     /// A fault that affects all the spans of a query, and is not counted yet.
-    pub(crate) fn new(kind: FaultKind, service: &str, all_query: String, since: Timestamp) -> Fault {
+    pub fn new(kind: FaultKind, service: &str, all_query: String, since: Timestamp) -> Fault {
         let no_time = TimeRange { start: since, end: since };
         Fault {
             id: String::new(),

@@ -1,41 +1,71 @@
-//! A finding as one line of English, without its times, and in the past tense once it has ended. The web UI has its own words for the same facts.
+//! A finding as one line, without its times, and in the past tense once it has ended.
 //!
-//! Always true: each number in a headline is a figure of its finding that a search or a PromQL query gives. Figures from the
-//! sample are left out.
+//! Always true:
+//! - notifications, commands and the web UI all show these headlines, whose words are in [`wording::finding`];
+//! - each number in a headline is a figure of its finding that a search or a PromQL query gives. Figures from the sample are
+//!   left out.
 
 use crate::fault::{DetailKind, Fault, FaultKind};
-use crate::finding::Finding;
+use crate::finding::{Finding, NewPattern};
 use infrastructure::Facts;
 use model::Amount;
+use wording::finding as words;
+use wording::{Wording, first_names};
 
 /// Most names that a headline lists.
-pub(crate) const NAMES_MAX: usize = 3;
+const NAMES_MAX: usize = 3;
 /// Most characters of a message in a headline.
 const MESSAGE_CHARACTERS_MAX: usize = 140;
 /// A percentile that has grown by a smaller factor does not show a delay.
 const GROWTH_MIN: f64 = 1.3;
 
-/// The figures that show a delay.
-pub(crate) enum Durations {
-    /// No percentile has grown much, so the spans from this duration on are counted.
-    SlowSpans { threshold: Amount },
-    /// The percentile that has grown, during the fault and before it.
-    Percentile { name: &'static str, now: Amount, before: Option<Amount> },
+/// Why a message is a finding.
+#[derive(Debug, Clone, Copy)]
+pub enum Novelty {
+    /// It belongs to an exception that was resolved.
+    Returned,
+    /// It is new, and at least an error.
+    Error,
+    /// It is new, and a warning.
+    Warning,
 }
 
 impl Finding {
-    /// What is wrong and where, such as `payment: 87% errors in POST /charges`.
+    /// What is wrong and where, in English, such as `payment: 87% errors in POST /charges`.
     pub fn headline(&self) -> String {
+        self.wording().into()
+    }
+
+    /// The headline in each language.
+    pub fn wording(&self) -> Wording {
+        let finding = match self {
+            Finding::Fault(fault) => fault.wording(),
+            Finding::Pattern(pattern) => pattern.wording(),
+        };
+        words::of_service(self.service(), finding)
+    }
+}
+
+impl NewPattern {
+    /// The headline without the service.
+    pub fn wording(&self) -> Wording {
+        let novelty = match (self.source.is_returned(), self.is_error) {
+            (true, _) => Novelty::Returned,
+            (false, true) => Novelty::Error,
+            (false, false) => Novelty::Warning,
+        };
+        novelty.wording(&self.message)
+    }
+}
+
+impl Novelty {
+    /// The headline for a message, without the service.
+    pub fn wording(self, message: &str) -> Wording {
+        let line: String = message.lines().next().unwrap_or("").chars().take(MESSAGE_CHARACTERS_MAX).collect();
         match self {
-            Finding::Fault(fault) => fault.headline(),
-            Finding::Pattern(pattern) => {
-                let kind = match (pattern.source.is_returned(), pattern.is_error) {
-                    (true, _) => "resolved exception is back",
-                    (false, true) => "new error",
-                    (false, false) => "new warning",
-                };
-                format!("{}: {kind}: {}", pattern.service, first_line(&pattern.message))
-            }
+            Novelty::Returned => words::pattern_returned(line),
+            Novelty::Error => words::new_error(line),
+            Novelty::Warning => words::new_warning(line),
         }
     }
 }
@@ -43,118 +73,132 @@ impl Finding {
 impl Fault {
     /// See [`Finding::headline`].
     pub fn headline(&self) -> String {
-        let during = &self.during;
-        let work = self.work();
-        let names = self.detail.as_ref().map_or_else(String::new, |detail| listed(&detail.names));
+        words::of_service(&self.service, self.wording()).into()
+    }
+
+    /// The headline without the service.
+    pub fn wording(&self) -> Wording {
+        let work = self.work(NAMES_MAX);
+        let names = first_names(self.detail.as_ref().map_or(&[][..], |detail| &detail.names), NAMES_MAX);
         let value = self.detail.as_ref().map_or(0.0, |detail| detail.value);
         let usual = self.detail.as_ref().map_or(0.0, |detail| detail.before);
         let queue = self.called.as_ref().map(|queue| &queue.name);
-        let what = match self.kind {
-            FaultKind::Failure => self.failure(&work, &names),
-            FaultKind::Delay if self.detail(DetailKind::Frequent).is_some() => {
-                format!("{work} slow ({}): {names} {} more often", self.format_durations(), self.tense("runs", "ran"))
-            }
-            FaultKind::Delay => format!("{work} slow ({})", self.format_durations()),
-            FaultKind::Refusals => format!("{} in {work} (status {names})", self.format_affected("refused")),
+        let has_ended = self.until.is_some();
+        match self.kind {
+            FaultKind::Failure => self.failure(work, names),
+            FaultKind::Delay => self.delay(work, names),
+            FaultKind::Refusals if self.is_sampled_unevenly => words::refused_count(self.during.affected, work, names),
+            FaultKind::Refusals => words::refused_share(percent(self.affected_share()), work, names),
             FaultKind::Wait => {
-                let place = queue.map_or_else(String::new, |name| format!(" in {name}"));
-                format!("messages{place} {} long for it", self.tense("wait", "waited"))
+                let messages = queue.map_or_else(words::messages, words::messages_in);
+                if has_ended { words::waited(messages) } else { words::wait(messages) }
             }
-            FaultKind::Missing if self.detail(DetailKind::MissingLines).is_some() => {
-                let first = self
-                    .detail
-                    .iter()
-                    .flat_map(|detail| &detail.names)
-                    .next()
-                    .map_or("", |line| line.lines().next().unwrap_or(""));
-                format!("{work} stopped logging \"{first}\"")
-            }
-            FaultKind::Missing => format!("{work} {} {names}", self.tense("skips", "skipped")),
+            FaultKind::Missing => match self.detail(DetailKind::MissingLines).and_then(|lines| lines.names.first()) {
+                Some(line) => words::stopped_logging(line.lines().next().unwrap_or(""), work),
+                None if has_ended => words::skipped(work, names),
+                None => words::skips(work, names),
+            },
             FaultKind::Silence => {
-                let handled = queue.map_or_else(|| "no requests".to_owned(), |name| format!("no messages from {name}"));
-                let sent = self.detail(DetailKind::Sent).map_or_else(String::new, |_| format!("; {value} sent to it"));
-                format!("{handled} handled{sent}")
+                let silence = queue.map_or_else(words::no_requests, words::no_messages);
+                if self.detail(DetailKind::Sent).is_some() { words::with_sent(value, silence) } else { silence }
             }
             FaultKind::Traffic => {
-                let now = per_minute(during.affected, self.counted);
+                let now = per_minute(self.during.affected, self.counted);
                 let before = per_minute(self.before.affected, self.baseline);
-                format!("traffic fell to {now:.1} requests a minute, was {before:.1}")
+                words::traffic_fell(format!("{now:.1}"), format!("{before:.1}"))
             }
-            FaultKind::Backlog => format!("{value} messages {} in {names}", self.tense("waiting", "were waiting")),
-            FaultKind::Down => format!("{names} {} be scraped", self.tense("cannot", "could not")),
-            FaultKind::Cpu => format!("CPU at {} of its limit in {names}", percent(value)),
-            FaultKind::Memory => format!("memory at {} of its limit in {names}", percent(value)),
-            FaultKind::Heap => format!("heap at {} of its limit after garbage collection in {names}", percent(value)),
-            FaultKind::Gc => format!("{} of the time spent in garbage collection in {names}", percent(value)),
-            FaultKind::Pool => format!("connection pool exhausted in {names}, with {value:.0} waiting"),
-            FaultKind::Threads => format!("{value:.0} threads in {names}, was {usual:.0}"),
-            FaultKind::Workers => format!("request threads {} busy in {names}", percent(value)),
-            FaultKind::Instance => format!("{value} of {usual} instances stopped ({names})"),
+            FaultKind::Backlog if has_ended => words::ended_backlog(value, names),
+            FaultKind::Backlog => words::backlog(value, names),
+            FaultKind::Down if has_ended => words::was_down(names),
+            FaultKind::Down => words::down(names),
+            FaultKind::Cpu => words::cpu(percent(value), names),
+            FaultKind::Memory => words::memory(percent(value), names),
+            FaultKind::Heap => words::heap(percent(value), names),
+            FaultKind::Gc => words::garbage_collection(percent(value), names),
+            FaultKind::Pool => words::pool(format!("{value:.0}"), names),
+            FaultKind::Threads => words::threads(format!("{value:.0}"), format!("{usual:.0}"), names),
+            FaultKind::Workers => words::workers(percent(value), names),
+            FaultKind::Instance => words::instances_stopped(value, usual, names),
             FaultKind::DeadLetters => match self.dead_letter() {
-                Some(id) => self.with_reason(format!("message {id} from {names} became a dead letter")),
-                None if value < 2.0 => format!("a message from {names} became a dead letter"),
-                None => format!("{value} messages from {names} became dead letters within two minutes"),
+                Some(id) => self.with_error(words::known_dead_letter(id, names)),
+                None if value < 2.0 => words::dead_letter(names),
+                None => words::dead_letters(value, names),
             },
             FaultKind::Infrastructure(_) => self.infrastructure.as_ref().map(Facts::title).unwrap_or_default(),
-            FaultKind::Unsettled => {
-                format!("no message from {names} acknowledged, and {value} redelivered within a minute")
-            }
+            FaultKind::Unsettled => words::unsettled(value, names),
+        }
+    }
+
+    /// The spans that it is about, with at most `names_max` names: `calls to redis`, or `GET /cart for tenant.id=coral`.
+    pub fn work(&self, names_max: usize) -> Wording {
+        let work = match (&self.caller, &self.called, self.detail(DetailKind::Callees)) {
+            (Some(caller), ..) => words::calls_from(&caller.name),
+            (_, Some(called), _) => words::calls_to(&*called.name),
+            (.., Some(callees)) => words::calls_to(first_names(&callees.names, names_max)),
+            _ if self.operations.is_empty() => words::requests(),
+            _ => first_names(&self.operations, names_max),
         };
-        format!("{}: {what}", self.service)
+        match &self.only {
+            Some(only) => words::only_for(&only.field, &only.value, work),
+            None => work,
+        }
     }
 
     /// What its headline has no room for, one fact a line.
-    pub fn remarks(&self) -> Vec<String> {
+    pub fn remarks(&self) -> Vec<Wording> {
         let mut lines = Vec::new();
         if let Some(step) = self.detail(DetailKind::Frequent) {
-            let verb = self.tense("runs", "ran");
-            lines.push(format!(
-                "the step {verb} in {} of sampled requests, was {}",
-                percent(step.value),
-                percent(step.before)
-            ));
+            let frequency = if self.until.is_some() { words::ended_step_frequency } else { words::step_frequency };
+            lines.push(frequency(percent(step.value), percent(step.before)));
         }
         if self.is_unanswered() {
-            lines.extend(self.error.as_ref().map(|error| format!("{} got {error}", self.reporter())));
+            lines.extend(self.error.as_ref().map(|error| words::caller_got(self.reporter(), error)));
         }
-        lines.extend(self.statement.as_ref().map(|statement| format!("statement: {statement}")));
+        lines.extend(self.statement.as_ref().map(words::statement));
         lines
     }
 
     /// Leads with the reason, since pagers and chats cut a long line.
-    fn failure(&self, work: &str, names: &str) -> String {
-        let figures = format!("{} in {work}", self.format_affected("errors"));
-        let reason = if self.detail(DetailKind::Messages).is_some() {
-            return self.with_reason(format!("message {names} {} failing in {work}", self.tense("keeps", "kept")));
-        } else if self.detail(DetailKind::ExpiredLeases).is_some() {
-            self.tense("leases expire before messages are settled", "leases expired before messages were settled")
+    fn failure(&self, work: Wording, names: Wording) -> Wording {
+        let has_ended = self.until.is_some();
+        if self.detail(DetailKind::Messages).is_some() {
+            let failing = if has_ended { words::message_kept_failing } else { words::message_keeps_failing };
+            return self.with_error(failing(names, work));
+        }
+        // Uneven sampling would distort the share.
+        let figures = if self.is_sampled_unevenly {
+            words::error_count(self.during.affected, work)
+        } else {
+            words::error_share(percent(self.affected_share()), work)
+        };
+        let reason = if self.detail(DetailKind::ExpiredLeases).is_some() {
+            if has_ended { words::leases_expired() } else { words::leases_expire() }
         } else if self.is_unanswered() {
-            self.tense("does not answer", "did not answer")
+            if has_ended { words::did_not_answer() } else { words::does_not_answer() }
         } else if let Some(error) = &self.error {
-            error
+            Wording::from(&**error)
+        } else if self.detail(DetailKind::Exception).is_some() {
+            // An incident file has only the type of an exception.
+            names
         } else {
             return figures;
         };
-        format!("{reason} — {figures}")
+        words::with_reason(reason, figures)
     }
 
-    pub(crate) fn with_reason(&self, what: String) -> String {
-        match &self.error {
-            Some(error) => format!("{what} — {error}"),
-            None => what,
+    fn delay(&self, work: Wording, step: Wording) -> Wording {
+        let delay = words::slow(work, self.durations());
+        match (self.detail(DetailKind::Frequent), self.until) {
+            (None, _) => delay,
+            (Some(_), None) => words::step_runs_more_often(delay, step),
+            (Some(_), Some(_)) => words::step_ran_more_often(delay, step),
         }
     }
 
-    fn tense(&self, ongoing: &'static str, ended: &'static str) -> &'static str {
-        if self.until.is_none() { ongoing } else { ended }
-    }
-
-    /// Writes the affected spans as a share, or as a count if uneven sampling would distort the share.
-    fn format_affected(&self, noun: &str) -> String {
-        if self.is_sampled_unevenly {
-            format!("{} {noun}", self.during.affected)
-        } else {
-            format!("{} {noun}", percent(self.affected_share()))
+    fn with_error(&self, finding: Wording) -> Wording {
+        match &self.error {
+            Some(error) => words::with_reason(finding, &**error),
+            None => finding,
         }
     }
 
@@ -162,48 +206,22 @@ impl Fault {
         self.during.affected as f64 / self.during.stats.requests.max(1) as f64
     }
 
-    fn work(&self) -> String {
-        let work = match (&self.caller, &self.called, self.detail(DetailKind::Callees)) {
-            (Some(caller), ..) => format!("calls from {}", caller.name),
-            (_, Some(called), _) => format!("calls to {}", called.name),
-            (.., Some(callees)) => format!("calls to {}", listed(&callees.names)),
-            _ if self.operations.is_empty() => "requests".to_owned(),
-            _ => listed(&self.operations),
-        };
-        self.only.as_ref().map_or(work.clone(), |only| format!("{work} for {}={}", only.field, only.value))
-    }
-
-    fn format_durations(&self) -> String {
-        match self.durations() {
-            Durations::SlowSpans { threshold } => {
-                format!("{} of {} took {threshold} or more", self.during.affected, self.during.stats.requests)
-            }
-            Durations::Percentile { name, now, before: Some(before) } => format!("{name} {now}, was {before}"),
-            Durations::Percentile { name, now, before: None } => format!("{name} {now}"),
-        }
-    }
-
     /// The 95th percentile, unless it has grown little and the median more. If neither has grown, the count of slow spans.
-    pub(crate) fn durations(&self) -> Durations {
+    fn durations(&self) -> Wording {
         let during = &self.during.stats;
         let before = &self.before.stats;
         let median = (during.p50_nanos, before.p50_nanos);
         let tail = (during.p95_nanos, before.p95_nanos);
         let (name, (now, then)) =
             if growth(median) > growth(tail) && growth(tail) < 3.0 { ("p50", median) } else { ("p95", tail) };
+        let Some(then) = then else { return words::percentile(name, duration(now.unwrap_or(0))) };
         if let Some(slow) = self.slow_nanos
-            && growth((now, then)) < GROWTH_MIN
-            && then.is_some()
+            && growth((now, Some(then))) < GROWTH_MIN
         {
-            return Durations::SlowSpans { threshold: Amount::from_nanos(slow) };
+            return words::slow_spans(self.during.affected, during.requests, Amount::from_nanos(slow));
         }
-        Durations::Percentile { name, now: duration(now.unwrap_or(0)), before: then.map(duration) }
+        words::percentile_change(name, duration(now.unwrap_or(0)), duration(then))
     }
-}
-
-/// As much of a message as a headline shows.
-pub(crate) fn first_line(message: &str) -> String {
-    message.lines().next().unwrap_or("").chars().take(MESSAGE_CHARACTERS_MAX).collect()
 }
 
 /// Divides a current duration by the earlier one. The result is about 0 if either is unknown.
@@ -213,16 +231,11 @@ fn growth(durations: (Option<i64>, Option<i64>)) -> f64 {
 }
 
 /// Converts a count to a rate, over at least one second.
-pub(crate) fn per_minute(spans: u64, time: model::TimeRange) -> f64 {
+fn per_minute(spans: u64, time: model::TimeRange) -> f64 {
     spans as f64 * 60.0 / time.end.since(time.start).as_secs_f64().max(1.0)
 }
 
-fn listed(names: &[Box<str>]) -> String {
-    let shown = names.iter().take(NAMES_MAX).map(|name| &**name).collect::<Vec<_>>().join(", ");
-    if names.len() > NAMES_MAX { format!("{shown} and others") } else { shown }
-}
-
-pub(crate) fn percent(share: f64) -> String {
+fn percent(share: f64) -> String {
     if share < 0.1 { format!("{:.1}%", share * 100.0) } else { format!("{:.0}%", share * 100.0) }
 }
 

@@ -5,6 +5,8 @@ use crate::object::{ObjectId, ObjectKind};
 use crate::timeline::Stretch;
 use basics::Timestamp;
 use std::sync::Arc;
+use wording::Wording;
+use wording::infrastructure as words;
 
 /// From this many restarts on, a container is in a loop.
 pub(crate) const LOOP_RESTARTS: u64 = 3;
@@ -136,34 +138,32 @@ impl Facts {
     }
 
     /// One line of English without the name of the host or workload, such as `disk /data 97% full`.
-    pub fn title(&self) -> String {
+    pub fn title(&self) -> Wording {
         let Facts { part, reason, value, target, .. } = self;
         let percent = format!("{:.0}%", (value * 100.0).floor());
-        let because = if reason.is_empty() { String::new() } else { format!(" ({reason})") };
-        let times = if *value == 1.0 { "once".to_owned() } else { format!("{value} times") };
+        let because = |problem: Wording| if reason.is_empty() { problem } else { words::with_reason(reason, problem) };
+        let times = || if *value == 1.0 { words::once() } else { words::times(value) };
         match self.kind {
-            ProblemKind::OutOfMemory => format!("out of memory: {part} in {} restarted {times}", self.listed_pods()),
-            ProblemKind::CrashLoop => {
-                format!("crash loop: {part} in {} restarted {times}{because}", self.listed_pods())
-            }
-            ProblemKind::Rollout if *target == 0.0 => format!("rollout past its deadline{because}"),
-            ProblemKind::Rollout => format!("rollout stuck at {value} of {target} new pods ready{because}"),
-            ProblemKind::Unavailable if value >= target => format!("{} not starting{because}", self.listed_pods()),
-            ProblemKind::Unavailable => format!("{value} of {target} pods ready{because}"),
-            ProblemKind::NodeNotReady if *value == 0.0 => "node not ready".to_owned(),
-            ProblemKind::NodeNotReady if *value == 1.0 => "node not ready, with 1 pod on it".to_owned(),
-            ProblemKind::NodeNotReady => format!("node not ready, with {value} pods on it"),
-            ProblemKind::NodePressure => format!("node under pressure{because}"),
+            ProblemKind::OutOfMemory => words::out_of_memory(part, self.listed_pods(), times()),
+            ProblemKind::CrashLoop => because(words::crash_loop(part, self.listed_pods(), times())),
+            ProblemKind::Rollout if *target == 0.0 => because(words::rollout_overdue()),
+            ProblemKind::Rollout => because(words::rollout_stuck(value, target)),
+            ProblemKind::Unavailable if value >= target => because(words::not_starting(self.listed_pods())),
+            ProblemKind::Unavailable => because(words::pods_ready(value, target)),
+            ProblemKind::NodeNotReady if *value == 0.0 => words::node_not_ready(),
+            ProblemKind::NodeNotReady if *value == 1.0 => words::node_with_pod_not_ready(),
+            ProblemKind::NodeNotReady => words::node_with_pods_not_ready(value),
+            ProblemKind::NodePressure => because(words::node_pressure()),
             ProblemKind::Disk | ProblemKind::Volume => {
-                let noun = self.kind.name();
+                let device = if self.kind == ProblemKind::Disk { words::disk(part) } else { words::volume(part) };
                 match &**reason {
-                    "inodes" => format!("{noun} {part} at {percent} of its inodes"),
-                    "filling" => format!("{noun} {part} at {percent}, and full in about {}", rough_duration(*target)),
-                    _ => format!("{noun} {part} {percent} full"),
+                    "inodes" => words::inodes_used(percent, device),
+                    "filling" => words::filling(percent, device, rough_duration(*target)),
+                    _ => words::full(percent, device),
                 }
             }
-            ProblemKind::HostCpu => format!("host CPU at {percent}"),
-            ProblemKind::HostMemory => format!("host memory at {percent}"),
+            ProblemKind::HostCpu => words::host_cpu(percent),
+            ProblemKind::HostMemory => words::host_memory(percent),
         }
     }
 
@@ -185,9 +185,8 @@ impl Facts {
         add_name(&mut self.nodes, node);
     }
 
-    fn listed_pods(&self) -> String {
-        let shown: Vec<&str> = self.pods.iter().take(TITLE_NAMES_MAX).map(|name| &**name).collect();
-        if self.pods.len() > TITLE_NAMES_MAX { format!("{} and others", shown.join(", ")) } else { shown.join(", ") }
+    fn listed_pods(&self) -> Wording {
+        wording::first_names(&self.pods, TITLE_NAMES_MAX)
     }
 }
 
@@ -244,7 +243,7 @@ fn add_name(names: &mut Vec<Arc<str>>, name: &Arc<str>) {
     }
 }
 
-fn rough_duration(seconds: f64) -> String {
+fn rough_duration(seconds: f64) -> Wording {
     let minutes = (seconds / 60.0).round().max(2.0);
-    if minutes < 90.0 { format!("{minutes} minutes") } else { format!("{} hours", (minutes / 60.0).round()) }
+    if minutes < 90.0 { words::minutes(minutes) } else { words::hours((minutes / 60.0).round()) }
 }

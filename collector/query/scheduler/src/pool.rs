@@ -315,7 +315,7 @@ impl<R> Drop for SharedQueryCaller<'_, R> {
 }
 
 fn no_turn() -> ApiError {
-    ApiError::new(ErrorClass::Overloaded, "timed out waiting for a query thread; try again")
+    ApiError::new(ErrorClass::Overloaded, wording::query::no_thread())
 }
 
 fn panicked() -> ApiError {

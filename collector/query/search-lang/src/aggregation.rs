@@ -13,7 +13,7 @@ pub(crate) const FUNCTIONS: &[&str] =
 pub(crate) fn arguments(scanner: &mut Scanner<'_>, name: &str) -> Result<StatFunction, SearchLangError> {
     let function = function(scanner, name)?;
     if !pipe_words::take(scanner, ")") {
-        return Err(pipe_words::missing(scanner, &format!("expected a closing parenthesis, as in {}", usage(name))));
+        return Err(pipe_words::missing(scanner, wording::pipe::closing_parenthesis_missing(usage(name))));
     }
     Ok(function)
 }
@@ -47,7 +47,7 @@ fn function(scanner: &mut Scanner<'_>, name: &str) -> Result<StatFunction, Searc
         _ => {
             let share = share(scanner)?;
             if !pipe_words::take(scanner, ",") {
-                return Err(pipe_words::missing(scanner, &format!("expected a comma, as in {}", usage(name))));
+                return Err(pipe_words::missing(scanner, wording::pipe::comma_missing(usage(name))));
             }
             StatFunction::Quantile { share, field: argument(scanner, name)? }
         }
@@ -63,7 +63,7 @@ pub(crate) fn usage(function: &str) -> String {
 }
 
 fn argument(scanner: &mut Scanner<'_>, function: &str) -> Result<Field, SearchLangError> {
-    pipe_words::name(scanner, &format!("expected a field name, as in {}", usage(function)))
+    pipe_words::name(scanner, wording::pipe::field_missing(usage(function)))
 }
 
 /// A number from 0 to 1.
@@ -82,6 +82,6 @@ fn share(scanner: &mut Scanner<'_>) -> Result<f64, SearchLangError> {
             // Minus zero is zero.
             Ok(number.abs())
         }
-        None => Err(SearchLangError::new(span, "a quantile must be a number from 0 to 1, as in quantile(0.95, bytes)")),
+        None => Err(SearchLangError::new(span, wording::pipe::invalid_quantile())),
     }
 }

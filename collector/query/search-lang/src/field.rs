@@ -47,7 +47,7 @@ pub(crate) fn take(scanner: &mut Scanner<'_>, has_columns: bool) -> Result<Optio
         return Ok(None);
     };
     let field = name.field(scanner.signal).ok_or_else(|| {
-        let message = format!("a body path can have at most {BODY_PATH_NAMES_MAX} segments");
+        let message = wording::search::body_path_too_long(BODY_PATH_NAMES_MAX);
         SearchLangError::new(start..scanner.at(), message)
     })?;
     Ok(Some(FoundField { field, link, start }))
@@ -57,7 +57,7 @@ pub(crate) fn take(scanner: &mut Scanner<'_>, has_columns: bool) -> Result<Optio
 pub(crate) fn take_name(scanner: &mut Scanner<'_>) -> Result<Option<Field>, SearchLangError> {
     let start = scanner.at();
     let Some(name) = name(scanner)? else { return Ok(None) };
-    let message = format!("a body path can have at most {BODY_PATH_NAMES_MAX} segments");
+    let message = wording::search::body_path_too_long(BODY_PATH_NAMES_MAX);
     name.field(scanner.signal).ok_or_else(|| SearchLangError::new(start..scanner.at(), message)).map(Some)
 }
 
@@ -65,7 +65,7 @@ pub(crate) fn take_name(scanner: &mut Scanner<'_>) -> Result<Option<Field>, Sear
 pub fn parse_field(text: &str, signal: Signal) -> Result<Field, SearchLangError> {
     match &parse_fields(text, signal)?[..] {
         [field] => Ok(field.clone()),
-        _ => Err(SearchLangError::new(0..text.len(), "expected a single field".to_owned())),
+        _ => Err(SearchLangError::new(0..text.len(), wording::search::single_field_expected())),
     }
 }
 
@@ -77,8 +77,8 @@ pub fn parse_fields(text: &str, signal: Signal) -> Result<Vec<Field>, SearchLang
         scanner.skip_white_space();
         let start = scanner.at();
         let Some(field) = take_name(&mut scanner)? else {
-            let message = "expected a field name; quote names that contain special characters";
-            return Err(SearchLangError::new(start..text.len(), message.to_owned()));
+            let message = wording::search::field_name_expected();
+            return Err(SearchLangError::new(start..text.len(), message));
         };
         fields.push(field);
         scanner.skip_white_space();
@@ -86,12 +86,12 @@ pub fn parse_fields(text: &str, signal: Signal) -> Result<Vec<Field>, SearchLang
             None => return Ok(fields),
             Some(',') if fields.len() < PIPE_ITEMS_MAX => scanner.advance(1),
             Some(',') => {
-                let message = format!("at most {PIPE_ITEMS_MAX} fields are allowed here");
+                let message = wording::search::too_many_fields(PIPE_ITEMS_MAX);
                 return Err(SearchLangError::new(scanner.at()..text.len(), message));
             }
             Some(_) => {
-                let message = "expected a comma after the field name";
-                return Err(SearchLangError::new(scanner.at()..text.len(), message.to_owned()));
+                let message = wording::search::comma_expected();
+                return Err(SearchLangError::new(scanner.at()..text.len(), message));
             }
         }
     }
@@ -209,7 +209,7 @@ fn behind_name(scanner: &mut Scanner<'_>, start: usize) -> Result<Option<Link>, 
         let span = scanner.at()..scanner.at() + run.len();
         let field = scanner.since(start);
         let negation = if run == "!~" { "NOT " } else { "" };
-        let message = format!("unknown operator {run}; write a regular expression as {negation}{field}:/a.*b/");
+        let message = wording::search::unknown_operator(run, format!("{negation}{field}:/a.*b/"));
         return Err(SearchLangError::new(span, message).suggest(format!("{negation}{field}:/a.*b/")));
     }
     // `a <b>` is text; `a < 5` and `a >=5` are comparisons.

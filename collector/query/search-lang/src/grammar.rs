@@ -88,12 +88,11 @@ impl<'a> Parser<'a> {
     pub(crate) fn new(text: &'a str, present: Present, has_pipes: HasPipes) -> Result<Parser<'a>, SearchLangError> {
         if text.len() > TEXT_BYTES_MAX {
             let border = (0..=TEXT_BYTES_MAX).rev().find(|index| text.is_char_boundary(*index)).unwrap_or(0);
-            let message = format!("a query must be at most {TEXT_BYTES_MAX} bytes long, got {}", text.len());
+            let message = wording::search::too_long(TEXT_BYTES_MAX, text.len());
             return Err(SearchLangError::too_long(border..text.len(), message));
         }
         if let Some(selector) = foreign_selector(text) {
-            let message = "this looks like a LogQL or TraceQL selector; write conditions without braces, as in \
-                service=cart level=error timeout, or quote it to search for the text";
+            let message = wording::search::foreign_selector();
             return Err(SearchLangError::new(selector, message));
         }
         Ok(Parser {
@@ -121,7 +120,8 @@ impl<'a> Parser<'a> {
         if self.scanner.is_at_end() {
             return Ok(());
         }
-        Err(SearchLangError::new(self.scanner.span_here(), "unmatched closing parenthesis").suggest(quote(")")))
+        Err(SearchLangError::new(self.scanner.span_here(), wording::search::unmatched_parenthesis())
+            .suggest(quote(")")))
     }
 
     pub(crate) fn is_at_pipe(&self) -> bool {
@@ -162,7 +162,7 @@ impl<'a> Parser<'a> {
         self.scanner.skip_white_space();
         let is_last = self.scanner.is_at_border() || self.is_at_pipe();
         if is_last || matches!(self.scanner.peek_keyword(), Some(Keyword::And | Keyword::Or)) {
-            let message = format!("expected a condition after {word}; quote it to search for the word");
+            let message = wording::search::no_condition_after(word);
             return Err(SearchLangError::new(span, message).suggest(quote(word)));
         }
         Ok(())
@@ -202,24 +202,23 @@ impl<'a> Parser<'a> {
         }
         if let Some(Keyword::And | Keyword::Or) = self.scanner.peek_keyword() {
             let word = self.scanner.peek_bare();
-            let message = format!("expected a condition before {word}; quote it to search for the word");
+            let message = wording::search::no_condition_before(word);
             return Err(SearchLangError::new(here.start..here.start + word.len(), message).suggest(quote(word)));
         }
         if self.scanner.peek() == Some(')') {
-            return Err(SearchLangError::new(here, "expected a condition before this parenthesis"));
+            return Err(SearchLangError::new(here, wording::search::no_condition_before_parenthesis()));
         }
         if self.is_at_pipe() {
-            let message = "expected a condition before this pipe; quote | to search for it";
+            let message = wording::search::no_condition_before_pipe();
             return Err(SearchLangError::new(here, message).suggest(quote("|")));
         }
         if let Some(length) = pipes::length_of_beginning(&self.scanner) {
-            let message = "pipes are not supported here; use `outrigger query` or /api/v1/logs/query, or quote | to search for \
-                 it";
+            let message = wording::pipe::not_supported();
             return Err(SearchLangError::new(here.start..here.start + length, message));
         }
         self.clauses += 1;
         if self.clauses > CLAUSES_MAX {
-            let message = format!("a query can have at most {CLAUSES_MAX} words and comparisons");
+            let message = wording::search::too_many_clauses(CLAUSES_MAX);
             return Err(SearchLangError::new(here, message));
         }
         if let Some(scope) = scope {
@@ -234,32 +233,29 @@ impl<'a> Parser<'a> {
     fn group(&mut self, scope: Option<Scope<'_>>) -> Result<Filter, SearchLangError> {
         let open = self.scanner.span_here();
         if self.depth == DEPTH_MAX {
-            return Err(SearchLangError::new(
-                open,
-                format!("parentheses can be nested at most {DEPTH_MAX} levels deep"),
-            ));
+            return Err(SearchLangError::new(open, wording::search::too_deep(DEPTH_MAX)));
         }
         self.scanner.advance(1);
         self.scanner.skip_white_space();
         if self.scanner.take(")") {
             let span = open.start..self.scanner.at();
             let text = quote(self.scanner.since(open.start));
-            return Err(SearchLangError::new(span, "empty parentheses").suggest(text));
+            return Err(SearchLangError::new(span, wording::search::empty_parentheses()).suggest(text));
         }
         if self.scanner.is_at_end() {
-            return Err(SearchLangError::new(open, "unclosed parenthesis").suggest(quote("(")));
+            return Err(SearchLangError::new(open, wording::search::unclosed_parenthesis()).suggest(quote("(")));
         }
         self.depth += 1;
         let filter = self.any_of(scope)?;
         self.depth -= 1;
         if self.is_at_pipe() {
-            let message = "a pipe cannot be inside parentheses; quote | to search for it";
+            let message = wording::pipe::inside_parentheses();
             return Err(SearchLangError::new(self.scanner.span_here(), message).suggest(quote("|")));
         }
         if !self.scanner.take(")") {
             let span = open.start..self.scanner.at();
             let closed = format!("{})", self.scanner.since(open.start).trim_end());
-            return Err(SearchLangError::new(span, "unclosed parenthesis").suggest(closed));
+            return Err(SearchLangError::new(span, wording::search::unclosed_parenthesis()).suggest(closed));
         }
         Ok(filter)
     }
@@ -270,7 +266,7 @@ impl<'a> Parser<'a> {
         let run = self.scanner.peek_operator_run();
         let is_alone = run == self.scanner.peek_bare();
         if is_alone && Operator::parse(run).is_some() {
-            let message = format!("expected a field name before {run}; quote it to search for the text");
+            let message = wording::search::no_field_before(run);
             return Err(SearchLangError::new(start..start + run.len(), message).suggest(quote(run)));
         }
         if let Some(slashed) = self.scanner.slashed() {
@@ -285,15 +281,15 @@ impl<'a> Parser<'a> {
 
     fn regex(&mut self, target: TextTarget, slashed: SlashedRegex) -> Result<Filter, SearchLangError> {
         if target == TextTarget::Field(Field::Time) {
-            let message = "time cannot be matched with a regular expression; use a comparison, as in time>=-1h";
+            let message = wording::search::regex_on_time();
             return Err(SearchLangError::new(slashed.span, message));
         }
         self.regexes += 1;
         if self.regexes > REGEXES_MAX {
-            let message = format!("a query can have at most {REGEXES_MAX} regular expressions");
+            let message = wording::search::too_many_regexes(REGEXES_MAX);
             return Err(SearchLangError::new(slashed.span, message));
         }
-        regex::check(&slashed, &mut self.scanner.regex_cost)?;
+        regex::check_searched(&slashed, &mut self.scanner.regex_cost)?;
         Ok(Filter::Regex { target, regex: slashed.text.into() })
     }
 
@@ -354,13 +350,8 @@ impl<'a> Parser<'a> {
 
 fn missing_value(span: Range<usize>, text: &str) -> SearchLangError {
     let message = match text.strip_suffix(':') {
-        Some(field) => {
-            format!(
-                "expected a value; use {field}:* to find records that have the field, or quote it to search for \
-                the text"
-            )
-        }
-        None => "expected a value; quote it to search for the text".to_owned(),
+        Some(field) => wording::search::no_value_for_field(field),
+        None => wording::search::no_value(),
     };
     SearchLangError::new(span.start..span.start + text.len(), message).suggest(quote(text))
 }

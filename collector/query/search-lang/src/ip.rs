@@ -28,7 +28,7 @@ pub(crate) fn network(word: &Word) -> Result<Option<IpRange>, SearchLangError> {
         Some(range) => Ok(Some(range)),
         None => {
             let bits = if address.is_ipv4() { 32 } else { 128 };
-            let message = format!("the prefix length must be from 0 to {bits}; quote it to search for the text");
+            let message = wording::search::invalid_prefix_length(bits);
             Err(SearchLangError::new(word.span.clone(), message).suggest(format!("{address}/{bits}")))
         }
     }
@@ -58,7 +58,7 @@ pub(crate) fn between(field: &Field, sides: &Sides<'_>, span: Range<usize>) -> R
         return Ok(None);
     }
     if from.zip(to).is_some_and(|(from, to)| from.is_ipv4() != to.is_ipv4()) {
-        let message = "a range cannot mix IPv4 and IPv6 addresses";
+        let message = wording::search::range_of_two_ip_versions();
         return Err(SearchLangError::new(span, message));
     }
     let from = from.map(|from| if sides.lower == Comparison::Greater { next(from) } else { Some(from) });
@@ -72,7 +72,7 @@ pub(crate) fn between(field: &Field, sides: &Sides<'_>, span: Range<usize>) -> R
     match range {
         Some(range) => Ok(Some(Filter::InIpRange { field: field.clone(), range })),
         None => {
-            let message = "empty range: the start is after the end";
+            let message = wording::search::empty_range();
             let turned = format!("[{} TO {}]", sides.to.text, sides.from.text);
             let is_turned = !sides.from.is_everything() && !sides.to.is_everything();
             let suggestion = if is_turned { turned } else { quote(&sides.from.text) };

@@ -22,7 +22,7 @@ pub(crate) fn list(
             return Err(unreadable(scanner, start, open));
         }
         if values.len() == LIST_VALUES_MAX {
-            let message = format!("a list can have at most {LIST_VALUES_MAX} values");
+            let message = wording::search::too_many_values(LIST_VALUES_MAX);
             return Err(SearchLangError::new(scanner.span_here(), message));
         }
         let word = scanner.list_value()?;
@@ -39,7 +39,7 @@ pub(crate) fn list(
 
 fn unreadable(scanner: &Scanner<'_>, start: usize, open: usize) -> SearchLangError {
     let span = open..scanner.span_here().end.max(open + 1);
-    let message = "expected a list, as in field in (a, b, \"c d\"); quote \"in\" to search for the word";
+    let message = wording::search::invalid_list();
     let meant = scanner.since(start).trim_end();
     match meant[..open - start].trim_end().strip_suffix("in") {
         Some(field) => SearchLangError::new(span, message).suggest(format!("{}{}", field, quote("in"))),

@@ -7,6 +7,7 @@ use crate::limits::PIPE_ITEMS_MAX;
 use crate::scanner::{Scanner, quote};
 use model::Field;
 use std::ops::Range;
+use wording::Wording;
 
 /// Reads a run of ASCII letters, digits and `_`; empty if there is none.
 pub(crate) fn word<'a>(scanner: &mut Scanner<'a>) -> &'a str {
@@ -54,17 +55,17 @@ pub(crate) fn column_name(scanner: &mut Scanner<'_>) -> Result<Option<Box<str>>,
     }
     scanner.skip_white_space();
     let start = scanner.at();
-    match name(scanner, "expected a column name after `as`")? {
+    match name(scanner, wording::pipe::column_name_missing())? {
         Field::Attribute(name) if !name.is_empty() => Ok(Some(name)),
         _ => {
-            let message = "this name is a built-in field; quote it to use it as a column name";
+            let message = wording::pipe::column_named_like_field();
             Err(SearchLangError::new(start..scanner.at(), message).suggest(quote(scanner.since(start))))
         }
     }
 }
 
 /// Reads a field's name, or that of a figure's column as it is printed.
-pub(crate) fn name(scanner: &mut Scanner<'_>, what: &str) -> Result<Field, SearchLangError> {
+pub(crate) fn name(scanner: &mut Scanner<'_>, what: Wording) -> Result<Field, SearchLangError> {
     scanner.skip_white_space();
     let start = scanner.at();
     if let Some(column) = aggregation::take_column(scanner)? {
@@ -80,7 +81,7 @@ pub(crate) fn name(scanner: &mut Scanner<'_>, what: &str) -> Result<Field, Searc
 }
 
 /// Reads a whole number up to `limit`; `None` if no digit follows.
-pub(crate) fn count(scanner: &mut Scanner<'_>, limit: u32, what: &str) -> Result<Option<u32>, SearchLangError> {
+pub(crate) fn count(scanner: &mut Scanner<'_>, limit: u32, what: Wording) -> Result<Option<u32>, SearchLangError> {
     scanner.skip_white_space();
     let start = scanner.at();
     let word = word(scanner);
@@ -91,8 +92,7 @@ pub(crate) fn count(scanner: &mut Scanner<'_>, limit: u32, what: &str) -> Result
     match word.parse::<u32>() {
         Ok(number) if (1..=limit).contains(&number) => Ok(Some(number)),
         _ => {
-            let error =
-                SearchLangError::new(start..scanner.at(), format!("{what}; use a whole number from 1 to {limit}"));
+            let error = SearchLangError::new(start..scanner.at(), wording::pipe::invalid_count(limit, what));
             let is_above = word.bytes().all(|byte| byte.is_ascii_digit()) && word.bytes().any(|byte| byte != b'0');
             Err(if is_above { error.suggest(limit.to_string()) } else { error })
         }
@@ -108,7 +108,7 @@ pub(crate) fn list<T>(
     loop {
         scanner.skip_white_space();
         if items.len() == PIPE_ITEMS_MAX {
-            let message = format!("a list in a pipe can have at most {PIPE_ITEMS_MAX} items");
+            let message = wording::pipe::too_many_items(PIPE_ITEMS_MAX);
             return Err(SearchLangError::new(span_of_next(scanner), message));
         }
         items.push(item(scanner)?);
@@ -119,7 +119,7 @@ pub(crate) fn list<T>(
 }
 
 /// The error of finding something else here than `what`.
-pub(crate) fn missing(scanner: &Scanner<'_>, what: &str) -> SearchLangError {
+pub(crate) fn missing(scanner: &Scanner<'_>, what: Wording) -> SearchLangError {
     SearchLangError::new(span_of_next(scanner), what)
 }
 

@@ -46,7 +46,7 @@ fn pipeline(parser: &mut Parser<'_>) -> Result<(Filter, Vec<Pipe>), SearchLangEr
             break;
         }
         if pipes.len() == PIPES_MAX {
-            let message = format!("a query can have at most {PIPES_MAX} pipes");
+            let message = wording::pipe::too_many(PIPES_MAX);
             return Err(SearchLangError::new(parser.scanner.span_here(), message));
         }
         pipes.push(pipe(parser)?);
@@ -85,8 +85,8 @@ fn pipe(parser: &mut Parser<'_>) -> Result<Pipe, SearchLangError> {
         "parse" => parse::parse(&mut parser.scanner)?,
         unknown => {
             let (span, message) = match unknown {
-                "" => (bar, format!("expected a pipe name ({}); quote | to search for it", KEYWORDS.join(", "))),
-                _ => (start..parser.scanner.at(), format!("unknown pipe: expected one of {}", KEYWORDS.join(", "))),
+                "" => (bar, wording::pipe::name_missing(KEYWORDS.join(", "))),
+                _ => (start..parser.scanner.at(), wording::pipe::unknown(KEYWORDS.join(", "))),
             };
             let error = SearchLangError::new(span, message);
             return Err(match nearest(unknown, KEYWORDS) {
@@ -102,7 +102,7 @@ fn pipe(parser: &mut Parser<'_>) -> Result<Pipe, SearchLangError> {
     if keyword == "where" {
         parser.end()?;
     }
-    let message = format!("unexpected text after the {keyword} pipe; separate pipes with |");
+    let message = wording::pipe::trailing_text(keyword);
     Err(SearchLangError::new(pipe_words::span_of_next(&parser.scanner), message))
 }
 
@@ -110,7 +110,7 @@ fn pipe(parser: &mut Parser<'_>) -> Result<Pipe, SearchLangError> {
 fn where_pipe(parser: &mut Parser<'_>) -> Result<Pipe, SearchLangError> {
     parser.scanner.skip_white_space();
     if parser.scanner.is_at_end() || parser.is_at_pipe() {
-        return Err(pipe_words::missing(&parser.scanner, "expected a filter, as in | where count>5"));
+        return Err(pipe_words::missing(&parser.scanner, wording::pipe::filter_missing()));
     }
     parser.has_columns = true;
     let filter = parser.filter();

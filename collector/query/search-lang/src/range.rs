@@ -33,7 +33,7 @@ pub(crate) fn range(scanner: &mut Scanner<'_>, field: &Field, present: Present) 
         (None, None) => Ok(Filter::Exists(field.clone())),
         (Some(only), None) | (None, Some(only)) => Ok(only),
         (Some(from), Some(to)) if is_text(&from) != is_text(&to) => {
-            let message = "a range cannot mix a number and text";
+            let message = wording::search::range_of_number_and_text();
             Err(SearchLangError::new(start..scanner.at(), message))
         }
         (Some(from), Some(to)) => Ok(join_ends(field, [from, to])),
@@ -86,7 +86,6 @@ fn is_text(filter: &Filter) -> bool {
 
 fn unreadable(scanner: &Scanner<'_>, start: usize) -> SearchLangError {
     let span = start..scanner.span_here().end.max(start + 1);
-    let message = "invalid range: use [a TO b] to include the ends, {a TO b} to exclude them, and * for an open end; quote \
-         text that contains brackets";
+    let message = wording::search::invalid_range();
     SearchLangError::new(span, message).suggest(quote(scanner.since(start).trim_end()))
 }

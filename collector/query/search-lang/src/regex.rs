@@ -18,16 +18,24 @@ pub(crate) struct Cost {
     pub(crate) bytes: usize,
 }
 
+/// Checks an expression that a query searches for. If it is invalid, the error suggests searching for it as text.
+pub(crate) fn check_searched(slashed: &SlashedRegex, cost: &mut Cost) -> Result<(), SearchLangError> {
+    let Err(mut error) = check(slashed, cost) else { return Ok(()) };
+    if error.suggestion.is_some() || slashed.text.len() > REGEX_BYTES_MAX {
+        error.message = wording::search::with_quoting_advice(error.message);
+    }
+    Err(error)
+}
+
 /// Checks an expression and adds it to the `cost` of its query. Returns its named groups in order.
 pub(crate) fn check(slashed: &SlashedRegex, cost: &mut Cost) -> Result<Vec<Box<str>>, SearchLangError> {
     if slashed.text.len() > REGEX_BYTES_MAX {
-        let message = format!("a regular expression must be at most {REGEX_BYTES_MAX} bytes long{QUOTING_ADVICE}");
+        let message = wording::search::regex_too_long(REGEX_BYTES_MAX);
         return Err(SearchLangError::new(slashed.span.clone(), message));
     }
     cost.work += model::regex_cost(&slashed.text);
     if cost.work > REGEX_COST_MAX {
-        let message = "the regular expressions in this query have too many large character classes; use smaller ones, or \
-             remove (?i)";
+        let message = wording::search::regexes_too_costly();
         return Err(SearchLangError::new(slashed.span.clone(), message));
     }
     let parsed = regex_syntax::ParserBuilder::new().nest_limit(NESTING_MAX).build().parse(&slashed.text);
@@ -35,18 +43,17 @@ pub(crate) fn check(slashed: &SlashedRegex, cost: &mut Cost) -> Result<Vec<Box<s
         Ok(hir) => hir,
         Err(regex_syntax::Error::Parse(error)) => {
             let location = error.span().start.offset..error.span().end.offset;
-            return Err(regex_error(slashed, error_message(error.kind())).at(slashed.span(location)));
+            return Err(regex_error(slashed, error.kind()).at(slashed.span(location)));
         }
         Err(regex_syntax::Error::Translate(error)) => {
             let location = error.span().start.offset..error.span().end.offset;
-            return Err(regex_error(slashed, error_message(error.kind())).at(slashed.span(location)));
+            return Err(regex_error(slashed, error.kind()).at(slashed.span(location)));
         }
-        Err(other) => return Err(regex_error(slashed, error_message(&other))),
+        Err(other) => return Err(regex_error(slashed, &other)),
     };
     let program = program_bytes(&hir);
     if program > REGEX_PROGRAM_BYTES_MAX {
-        let message = "this regular expression is too large; use fewer repetitions or a smaller character class: \
-            [0-9] rather than \\d, [a-z] rather than \\w";
+        let message = wording::search::regex_too_large();
         return Err(SearchLangError::new(slashed.span.clone(), message));
     }
     // A program for each direction, and a table with a slot for each group in each state.
@@ -57,23 +64,16 @@ pub(crate) fn check(slashed: &SlashedRegex, cost: &mut Cost) -> Result<Vec<Box<s
 }
 
 /// Builds an error that suggests searching for the expression as text.
-fn regex_error(slashed: &SlashedRegex, message: String) -> SearchLangError {
+fn regex_error(slashed: &SlashedRegex, cause: &dyn std::fmt::Display) -> SearchLangError {
     let text = quote(&format!("/{}/", slashed.text));
-    SearchLangError::new(slashed.span.clone(), message).suggest(text)
+    SearchLangError::new(slashed.span.clone(), wording::search::invalid_regex(cause)).suggest(text)
 }
-
-const QUOTING_ADVICE: &str = "; quote it to search for the text";
 
 /// Deepest nesting of an expression: its parser recurses that deep.
 const NESTING_MAX: u32 = 50;
 
-fn error_message(error: &impl std::fmt::Display) -> String {
-    format!("invalid regular expression: {error}{QUOTING_ADVICE}")
-}
-
-/// Removes the advice to search for the expression as text, where it is not searched for.
-pub(crate) fn without_quoting_advice(mut error: SearchLangError) -> SearchLangError {
-    error.message.truncate(error.message.trim_end_matches(QUOTING_ADVICE).len());
+/// Removes the suggestion to search for the expression as text, where it is not searched for.
+pub(crate) fn without_suggestion(mut error: SearchLangError) -> SearchLangError {
     error.suggestion = None;
     error
 }

@@ -312,7 +312,7 @@ impl<'a> Scanner<'a> {
         }
         // An apostrophe that opens nothing is text.
         let meant = if quote_mark == '\'' { self.text[start..].trim_end() } else { text.trim_end() };
-        Err(SearchLangError::new(start..self.text.len(), "unclosed quote").suggest(quote(meant)))
+        Err(SearchLangError::new(start..self.text.len(), wording::search::unclosed_quote()).suggest(quote(meant)))
     }
 }
 

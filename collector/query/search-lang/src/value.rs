@@ -11,6 +11,7 @@ use model::{
     Amount, AmountKind, Comparison, Field, Filter, Level, Literal, Present, RecordField, Signal, Term, TextTarget,
     Wildcard,
 };
+use wording::Wording;
 
 /// `field:value`.
 pub(crate) fn has(field: &Field, word: &Word, present: Present) -> Result<Filter, SearchLangError> {
@@ -52,7 +53,7 @@ pub(crate) fn has(field: &Field, word: &Word, present: Present) -> Result<Filter
 /// A text search: a term, a case-sensitive term, or pieces with stars between them.
 pub(crate) fn text(target: TextTarget, word: &Word) -> Result<Filter, SearchLangError> {
     if word.text.is_empty() {
-        return Err(SearchLangError::new(word.span.clone(), "empty quotes"));
+        return Err(SearchLangError::new(word.span.clone(), wording::search::empty_quotes()));
     }
     let is_open_start = word.is_open_start;
     let is_open_end = word.is_open_end;
@@ -60,8 +61,7 @@ pub(crate) fn text(target: TextTarget, word: &Word) -> Result<Filter, SearchLang
         let pieces: Vec<Box<str>> =
             word.text.split('*').filter(|piece| !piece.is_empty()).map(|piece| piece.into()).collect();
         if pieces.len() > WILDCARD_STARS_MAX + 1 {
-            let message =
-                format!("a word can contain at most {WILDCARD_STARS_MAX} wildcards; quote it to match * literally");
+            let message = wording::search::too_many_wildcards(WILDCARD_STARS_MAX);
             return Err(SearchLangError::new(word.span.clone(), message));
         }
         return Ok(Filter::Wildcard { target, wildcard: Wildcard { pieces, is_open_start, is_open_end } });
@@ -83,7 +83,7 @@ pub(crate) fn is(field: &Field, word: &Word, present: Present) -> Result<Filter,
 
 /// What a whole value is compared with.
 pub(crate) fn whole(field: &Field, word: &Word, present: Present) -> Result<Box<str>, SearchLangError> {
-    refuse_stars(word, "= and `in` match exact values; use : for wildcards, or quote the value to match * literally")?;
+    refuse_stars(word, wording::search::wildcard_in_exact_value)?;
     match field {
         Field::Time | Field::Record(RecordField::ObservedTime) => Err(time_needs_comparison(word, present)),
         Field::Level => Ok(level_name(word)?.unwrap_or(&word.text).into()),
@@ -109,7 +109,7 @@ pub(crate) fn compare(
     word: &Word,
     present: Present,
 ) -> Result<Filter, SearchLangError> {
-    refuse_stars(word, "wildcards are not allowed in a comparison")?;
+    refuse_stars(word, wording::search::wildcard_in_comparison)?;
     let literal = match field {
         Field::Time | Field::Record(RecordField::ObservedTime) => {
             let span = parse_span(&word.text, present).ok_or_else(|| no_time(word))?;
@@ -145,8 +145,7 @@ pub(crate) fn compare(
             if literal.is_none()
                 && let Some(meant) = unit_meant(&word.text)
             {
-                let message = "unknown unit: expected a duration such as 900ms or 1.5s, or a size such as 3MB or \
-                    3MiB; quote the value to compare it as text";
+                let message = wording::search::unknown_unit();
                 return Err(SearchLangError::new(word.span.clone(), message).suggest(meant));
             }
             literal.unwrap_or_else(|| Literal::Text(word.text.as_str().into()))
@@ -160,7 +159,7 @@ fn duration(word: &Word) -> Result<Amount, SearchLangError> {
     if let Some(amount) = Amount::parse(&word.text).filter(|amount| amount.kind == AmountKind::Duration) {
         return Ok(amount);
     }
-    let message = "a duration needs a unit, as in 250ms, 1.5s, 2m";
+    let message = wording::search::duration_without_unit();
     let error = SearchLangError::new(word.span.clone(), message);
     let meant = unit_meant(&word.text).or_else(|| Literal::number(&word.text).map(|_| format!("{}ms", word.text)));
     Err(match meant {
@@ -172,17 +171,14 @@ fn duration(word: &Word) -> Result<Amount, SearchLangError> {
 /// The values that a span field allows, and the text for its errors.
 struct Few {
     names: &'static [&'static str],
-    message: &'static str,
+    message: fn() -> Wording,
 }
 
 const KINDS: Few = Few {
     names: &["internal", "server", "client", "producer", "consumer"],
-    message: "unknown span kind: expected internal, server, client, producer or consumer",
+    message: wording::search::unknown_span_kind,
 };
-const STATUSES: Few = Few {
-    names: &["ok", "error"],
-    message: "unknown span status: expected ok or error; for the HTTP status, use http.response.status_code",
-};
+const STATUSES: Few = Few { names: &["ok", "error"], message: wording::search::unknown_span_status };
 
 fn one_of_few(field: &Field, few: &Few, word: &Word) -> Result<Filter, SearchLangError> {
     Ok(Filter::Equals { field: field.clone(), value: name_of_few(few, word)? })
@@ -192,7 +188,7 @@ fn name_of_few(few: &Few, word: &Word) -> Result<Box<str>, SearchLangError> {
     if let Some(name) = few.names.iter().find(|name| name.eq_ignore_ascii_case(&word.text)) {
         return Ok((*name).into());
     }
-    let error = SearchLangError::new(word.span.clone(), few.message);
+    let error = SearchLangError::new(word.span.clone(), (few.message)());
     Err(match nearest(&word.text, few.names) {
         Some(name) => error.suggest(name),
         None => error,
@@ -258,14 +254,14 @@ fn at_time(field: &Field, word: &Word, present: Present) -> Result<Filter, Searc
     Ok(Filter::And(vec![from, to]))
 }
 
-fn refuse_stars(word: &Word, message: &str) -> Result<(), SearchLangError> {
+fn refuse_stars(word: &Word, message: fn() -> Wording) -> Result<(), SearchLangError> {
     if !word.has_star() {
         return Ok(());
     }
     let start = if word.is_open_start { "*" } else { "" };
     let end = if word.is_open_end { "*" } else { "" };
     let text = format!("{start}{}{end}", word.text);
-    Err(SearchLangError::new(word.span.clone(), message).suggest(quote(&text)))
+    Err(SearchLangError::new(word.span.clone(), message()).suggest(quote(&text)))
 }
 
 /// A level by any of its names. `None` for a quoted text, which may be a severity text of the sender's own.
@@ -283,7 +279,7 @@ fn level_name(word: &Word) -> Result<Option<&'static str>, SearchLangError> {
 
 fn no_level(word: &Word) -> SearchLangError {
     let names: Vec<&str> = Level::ALL.iter().map(|level| level.name()).collect();
-    let message = format!("unknown level: expected one of {}", names.join(", "));
+    let message = wording::search::unknown_level(names.join(", "));
     let error = SearchLangError::new(word.span.clone(), message);
     match nearest(&word.text, &names) {
         Some(name) => error.suggest(name),
@@ -292,8 +288,7 @@ fn no_level(word: &Word) -> SearchLangError {
 }
 
 fn no_time(word: &Word) -> SearchLangError {
-    let message = "invalid time: expected a value such as 2026-11-24, 2026-11-24T10:30, 2026-11-24T10:30:00+01:00, \
-        -15m, -1d12h, now, today or seconds since 1970";
+    let message = wording::search::invalid_time();
     SearchLangError::new(word.span.clone(), message)
 }
 
@@ -301,7 +296,7 @@ fn time_needs_comparison(word: &Word, present: Present) -> SearchLangError {
     if parse_span(&word.text, present).is_none() {
         return no_time(word);
     }
-    let message = format!("time needs a comparison or a range, as in time>={0} or time:[{0} TO now]", word.text);
+    let message = wording::search::time_without_comparison(&word.text);
     SearchLangError::new(word.span.clone(), message)
 }
 
@@ -316,7 +311,7 @@ fn id_digits(field: &Field, word: &Word, digits: usize, signal: Signal) -> Resul
         return Ok(word.text.to_ascii_lowercase().into());
     }
     let name = spell_field(field, signal);
-    let message = format!("{name} must have {digits} hexadecimal digits; use * to match a partial id");
+    let message = wording::search::invalid_id(name, digits);
     let error = SearchLangError::new(word.span.clone(), message);
     let is_beginning = word.text.len() < digits && word.text.bytes().all(|byte| byte.is_ascii_hexdigit());
     Err(if is_beginning && !word.text.is_empty() { error.suggest(format!("{}*", word.text)) } else { error })

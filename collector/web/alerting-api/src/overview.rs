@@ -31,6 +31,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
+use wording::Wording;
 
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -225,7 +226,8 @@ fn respond(
             });
         }
     }
-    let problems = book.silences.damage().into_iter().chain(saved.as_ref().err().cloned());
+    let damage = book.silences.damage().into_iter().chain(saved.as_ref().err().cloned());
+    let problems: Vec<Wording> = damage.map(ApiError::into_wording).chain(book.problem_of_files(tenant)).collect();
     let mut incidents = book.incidents.for_tenant(tenant);
     incidents.retain(|incident| {
         let environments = incident.environment.as_ref().zip(ctx.state.environment.as_ref());
@@ -238,10 +240,8 @@ fn respond(
         rules,
         silences: if params.brief { Vec::new() } else { shown(receivers, book, &silences, tenant) },
         receivers: if params.brief { Vec::new() } else { receivers.health(viewer.is_admin) },
-        problems: problems
-            .map(|error| error.into_parts().1)
-            .chain(book.problem_of_files(tenant).map(Into::into))
-            .collect(),
+        problems: Wording::in_english(&problems),
+        problem_wordings: problems,
         caller: viewer.name.as_deref().map(Cow::Borrowed),
         may_change: viewer.may_change,
     })

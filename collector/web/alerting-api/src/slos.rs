@@ -19,6 +19,7 @@ use service::openapi::Operation;
 use service::telemetry::AUDIT_TARGET;
 use service::{ApiError, Scope};
 use std::sync::Arc;
+use wording::Wording;
 
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -114,8 +115,8 @@ async fn list(
     let input = (access.tenant().clone(), access.allows(Scope::Alerts), given(params)?);
     let work = move |ctx: &QueryContext<'_>, input: (TenantName, bool, ListParams)| {
         let (tenant, may_change, params) = input;
-        let (slos, problems) = status::list(ctx, &book, &tenant, params.service.as_deref());
-        ctx.json(&SloList { slos, problems, may_change })
+        let (slos, problem_wordings) = status::list(ctx, &book, &tenant, params.service.as_deref());
+        ctx.json(&SloList { slos, problems: Wording::in_english(&problem_wordings), problem_wordings, may_change })
     };
     state.run_query(&access, "slos", input, work).await
 }
@@ -173,7 +174,7 @@ async fn add(
     let new: NewSlo = state.read_change(&access, Scope::Alerts, request, "an SLO").await?;
     let may_replace = new.replace;
     let instead_of = new.instead_of.clone();
-    let slo = new.checked().map_err(|error| ApiError::parameter(error.field(), error.to_string()))?;
+    let slo = new.checked().map_err(|error| ApiError::parameter(error.field(), error.wording()))?;
     let name = slo.name().to_owned();
     let objective = slo.objective();
     let by = access.known_name().unwrap_or_default().to_owned();

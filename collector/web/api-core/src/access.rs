@@ -39,7 +39,7 @@ impl Access {
 
     /// Fails unless the caller has this scope.
     pub fn require(&self, scope: Scope) -> Result<(), ApiError> {
-        self.0.require(scope).map_err(|refusal| ApiError::new(refusal.class(), refusal.to_string()))
+        self.0.require(scope).map_err(|refusal| ApiError::new(refusal.class(), refusal.wording()))
     }
 
     /// Whether the caller has this scope.

@@ -45,9 +45,10 @@ impl QueryState {
         access: &Access,
         alter: impl FnOnce(&TenantName) -> Result<T, ApiError> + Send + 'static,
     ) -> Result<T, ApiError> {
-        let slot = self.disk_changes.take(access.tenant()).ok_or_else(|| {
-            ApiError::new(ErrorClass::Overloaded, "too many changes are waiting for the disk; try again")
-        })?;
+        let slot = self
+            .disk_changes
+            .take(access.tenant())
+            .ok_or_else(|| ApiError::new(ErrorClass::Overloaded, wording::storage::too_many_changes()))?;
         let task = self.pool.threads().spawn(move || {
             let outcome = alter(&slot.tenant);
             drop(slot);

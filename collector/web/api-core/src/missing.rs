@@ -9,6 +9,7 @@ use executor::CutShort;
 use model::{Record, TimeRange};
 use record_store::DataGap;
 use service::json::Time;
+use wording::Wording;
 
 /// What one response lacks.
 #[derive(Debug, Clone, Default)]
@@ -64,26 +65,29 @@ impl DataGaps {
     }
 
     /// The same in words, one phrase for each collector.
-    pub fn phrases(&self) -> Vec<String> {
-        self.0
-            .iter()
-            .map(|DataGap { collector, since }| {
-                format!(
-                    "data from collector {collector}{}",
-                    since.map(|since| format!(" since {since}")).unwrap_or_default()
-                )
-            })
-            .collect()
+    pub fn phrases(&self) -> impl Iterator<Item = Wording> {
+        self.0.iter().map(|DataGap { collector, since }| match since {
+            Some(since) => wording::storage::collector_data_since(collector, since),
+            None => wording::storage::collector_data(collector),
+        })
     }
 
-    /// The same as a sentence, for protocols that have only warnings.
+    /// The same as a sentence.
+    pub fn wording(&self) -> Option<Wording> {
+        self.phrases().reduce(wording::storage::both).map(wording::storage::may_be_missing)
+    }
+
+    /// That sentence in English, for protocols that have only warnings.
     pub fn text(&self) -> Option<String> {
-        (!self.is_empty()).then(|| self.phrases().join(" and ") + " may be missing")
+        self.wording().map(String::from)
     }
 
-    /// Adds the words to a message, if there are any.
-    pub fn after(&self, message: impl Into<String>) -> String {
-        message.into() + &self.text().map(|text| format!("; {text}")).unwrap_or_default()
+    /// Adds the sentence to a message, if there is one.
+    pub fn after(&self, message: impl Into<Wording>) -> Wording {
+        match self.wording() {
+            Some(gap) => wording::storage::with_gap(message, gap),
+            None => message.into(),
+        }
     }
 }
 

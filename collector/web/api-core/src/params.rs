@@ -110,7 +110,7 @@ fn error_in(complaint: &str) -> String {
 
 /// Reports an error in the text of a query, with its position.
 pub fn syntax_error(error: &search_lang::SearchLangError) -> ApiError {
-    ApiError::new(error.class(), &error.message).in_query(error.span.clone(), error.suggestion.clone())
+    ApiError::new(error.class(), error.message.clone()).in_query(error.span.clone(), error.suggestion.clone())
 }
 
 /// Parses a query without pipes.
@@ -246,9 +246,7 @@ pub fn text_or_flag<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option
 pub fn parse_trace_id(text: &str) -> Result<TraceId, ApiError> {
     let digits = text.trim();
     let padded = if digits.is_empty() { String::new() } else { format!("{digits:0>32}") };
-    padded.parse().map_err(|_| {
-        ApiError::new(ErrorClass::Invalid, format!("{text:?} is not a trace id: expected up to 32 hexadecimal digits"))
-    })
+    padded.parse().map_err(|_| ApiError::new(ErrorClass::Invalid, wording::query::invalid_trace_id(text)))
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@ use serde_json::Value;
 use service::json::Labels;
 use service::json::Time;
 use std::borrow::Cow;
+use wording::Wording;
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Alerting<'a, D = Value, M = Value, H = Value> {
@@ -25,6 +26,9 @@ pub struct Alerting<'a, D = Value, M = Value, H = Value> {
     pub receivers: Vec<H>,
     /// Unreadable files of silences or saved rules, and rule files that differ between collectors, each with a remedy.
     pub problems: Vec<String>,
+    /// The same in each language.
+    #[serde(default)]
+    pub problem_wordings: Vec<Wording>,
     /// The name under which the caller's silences are saved; `null` if it has no credentials.
     pub caller: Option<Cow<'a, str>>,
     /// Whether the caller has the scope `alerts`.

@@ -5,6 +5,7 @@ use crate::stats::Effort;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::json::Time;
+use wording::Wording;
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Exceptions {
@@ -22,6 +23,8 @@ pub struct Exceptions {
     /// Why no group has a decision, if their file is unreadable.
     #[serde(default)]
     pub problem: Option<String>,
+    /// The same in each language.
+    pub problem_wording: Option<Wording>,
     /// The name under which the caller's decisions are saved; `null` if it has no credentials.
     #[serde(default)]
     pub caller: Option<String>,

@@ -10,6 +10,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use service::json::Time;
+use wording::Wording;
 
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Findings<R = Value> {
@@ -75,6 +76,9 @@ pub struct Fault {
     /// The finding as one line of English.
     #[serde(default)]
     pub title: String,
+    /// The finding in each language. An incident file does not store it, because it is made from the masked facts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wording: Option<FaultWording>,
     #[schemars(extend("enum" = [
         "failure", "delay", "refusals", "wait", "missing", "silence", "traffic", "backlog", "down", "cpu", "memory",
         "heap", "gc", "pool", "threads", "workers", "instance", "dead_letters", "unsettled", "out_of_memory", "crash_loop",
@@ -136,6 +140,14 @@ pub struct Fault {
     /// The query for all such spans.
     #[serde(default)]
     pub q_all: String,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct FaultWording {
+    /// The `title` without its service.
+    pub headline: Wording,
+    /// The spans that the fault is about, with all their names, such as `calls to redis`.
+    pub work: Wording,
 }
 
 /// What traces or metrics say about a fault. Unused fields are empty or 0.
@@ -214,6 +226,9 @@ pub struct NewPattern<R = Value> {
     /// The pattern with the values that all its records share, and `…` for the rest. For exceptions it is their type and
     /// message, and for access logs their statuses and path.
     pub message: String,
+    /// The finding as one line in each language, without its service. An incident file does not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wording: Option<Wording>,
     pub since: Time,
     /// The time of its last record; null while it continues.
     pub until: Option<Time>,

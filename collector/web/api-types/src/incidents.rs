@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use service::json::Time;
 use std::collections::BTreeMap;
+use wording::Wording;
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct IncidentList<R = Value> {
@@ -17,6 +18,9 @@ pub struct IncidentList<R = Value> {
     pub open: usize,
     /// Unreadable files of incidents, each with a remedy.
     pub problems: Vec<String>,
+    /// The same in each language.
+    #[serde(default)]
+    pub problem_wordings: Vec<Wording>,
     /// The name under which the caller's changes are saved; `null` if it has no credentials.
     pub caller: Option<String>,
     /// Whether the caller has the scope `alerts`.

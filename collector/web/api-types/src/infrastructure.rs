@@ -7,6 +7,7 @@ use crate::stats::Effort;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::json::Time;
+use wording::Wording;
 
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Infrastructure {
@@ -157,6 +158,9 @@ pub struct Problem {
     pub severity: String,
     /// What is wrong, as one line of English without the name of the host or workload.
     pub title: String,
+    /// The same in each language.
+    #[serde(default)]
+    pub wording: Wording,
     pub since: Time,
     #[serde(flatten)]
     pub facts: ProblemFacts,

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use service::json::Time;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use wording::Wording;
 
 /// One problem of one sender.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
@@ -73,6 +74,9 @@ pub struct IngestPage {
     /// Why the file of ingestion rules cannot be loaded, while its earlier rules stay in effect. Requires the admin scope.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rules_error: Option<String>,
+    /// The same in each language, as a list of errors.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rules_error_wording: Option<Wording>,
     /// For `logs`, `spans` and `metrics`: the rules in order, then the default. Without the admin scope, only the rules for the
     /// caller's tenant.
     pub retention: BTreeMap<String, Vec<Retention>>,

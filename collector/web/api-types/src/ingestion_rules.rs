@@ -4,6 +4,7 @@ use crate::completeness::Completeness;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::json::Time;
+use wording::Wording;
 
 /// What one rule did, or would do.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
@@ -20,6 +21,8 @@ pub struct RuleEffect {
     pub failed: u64,
     /// Why a step failed most recently.
     pub problem: Option<String>,
+    /// The same in each language.
+    pub problem_wording: Option<Wording>,
 }
 
 /// What draft rules would make of stored records.
@@ -44,7 +47,7 @@ pub struct RulesPreview {
 pub struct DroppedShare {
     /// `logs` or `spans`.
     pub signal: String,
-    /// All stored records in the range.
+    /// All stored records in the range. A sampled one that the rules select counts for all that it stands for.
     pub stored: u64,
     /// Those of them that the rules would drop, estimated from the sample.
     pub dropped: u64,
@@ -55,7 +58,7 @@ pub struct DroppedShare {
 pub struct SavedIngestionRules {
     /// The caller's tenant, which is the only one that they apply to.
     pub tenant: String,
-    /// Whether the caller has the scope `admin`, which changes need.
+    /// Whether the caller has the scope `admin`, which changes need, and the tenant is not `_self`.
     pub may_change: bool,
     /// In the order in which they run, after the rules of the file.
     pub saved: Vec<SavedRuleSet>,
@@ -81,6 +84,9 @@ pub struct RuleExample {
     pub dropped_by: Option<String>,
     /// The rules that fail on it, each as its name, a colon and the reason.
     pub problems: Vec<String>,
+    /// The same in each language.
+    #[serde(default)]
+    pub problem_wordings: Vec<Wording>,
     /// Its time, level, service and body, and each other field that changes.
     pub fields: Vec<FieldChange>,
 }

@@ -4,6 +4,7 @@ use crate::alerting::RuleOrigin;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::json::Time;
+use wording::Wording;
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -17,6 +18,9 @@ pub struct SloList {
     pub slos: Vec<SloStatus>,
     /// Why SLOs or requests may be missing.
     pub problems: Vec<String>,
+    /// The same in each language.
+    #[serde(default)]
+    pub problem_wordings: Vec<Wording>,
     /// Whether the caller has the scope `alerts`.
     pub may_change: bool,
 }

@@ -30,7 +30,7 @@ use http_body_util::BodyExt;
 use operations::BridgeList;
 use scheduler::{Shares, Slots};
 use service::ApiError;
-use service::api_error::{ErrorBody, ErrorDetails, shortened};
+use service::api_error::{ErrorBody, shortened};
 use service::server::collect;
 use service::{
     Body, BodyLimits, BoxError, Caller, CollectError, LocalService, ResponseBody, ShownCredential, full, paid,
@@ -257,20 +257,22 @@ fn evaluate(
     }
     // The caller is known here, so another credential would not help the web UI.
     if status == StatusCode::UNAUTHORIZED {
-        let why = if shows_token {
-            "rejected this request's token; configure it with the collector's token file"
+        let message = if shows_token {
+            wording::bridge::token_rejected(kind.name(), name)
         } else {
-            "requires a token, but the request has none; set `token_file` in its entry of collector.bridges to a token that it accepts"
+            wording::bridge::token_missing(kind.name(), name)
         };
-        let message = format!("the {} `{name}` {why}", kind.name());
         return Err(ApiError::new(ErrorClass::Unavailable, message));
     }
     // A load balancer in front of the bridge has error pages of its own.
-    let error: ErrorBody = serde_json::from_slice(&body).unwrap_or_else(|_| {
+    let mut refusal: ErrorBody = serde_json::from_slice(&body).unwrap_or_else(|_| {
         ApiError::new(status_class(status), format!("the {} `{name}` returned {status}", kind.name())).into_body()
     });
-    let message = shortened(&error.error.message);
-    Ok(response_with(status, value_text(&ErrorBody { error: ErrorDetails { message, ..error.error } })))
+    refusal.error.message = shortened(&refusal.error.message);
+    if let Some(wording) = &mut refusal.error.wording {
+        wording.change_texts(shortened);
+    }
+    Ok(response_with(status, value_text(&refusal)))
 }
 
 fn status_class(status: StatusCode) -> ErrorClass {

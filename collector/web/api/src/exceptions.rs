@@ -25,6 +25,7 @@ use service::openapi::Operation;
 use service::{ApiError, Scope};
 use std::collections::HashMap;
 use std::sync::Arc;
+use wording::Wording;
 
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -78,13 +79,13 @@ struct Listing {
 struct Decisions {
     by_group: HashMap<u64, Triage>,
     /// Why there are none.
-    problem: Option<String>,
+    problem: Option<Wording>,
     now: Timestamp,
 }
 
 impl Decisions {
     fn new(all: Result<Vec<Triage>, ApiError>, now: Timestamp) -> Decisions {
-        let problem = all.as_ref().err().map(|error| error.clone().into_parts().1);
+        let problem = all.as_ref().err().map(|error| error.clone().into_wording());
         let by_group = all.unwrap_or_default().into_iter().map(|triage| (triage.group, triage)).collect();
         Decisions { by_group, problem, now }
     }
@@ -214,7 +215,8 @@ fn respond(ctx: &QueryContext<'_>, decisions: &Decisions, listing: Listing) -> R
         total: matching.len(),
         counts,
         absent: decisions.absent(&found.groups, &params),
-        problem: decisions.problem.clone(),
+        problem: decisions.problem.as_ref().map(ToString::to_string),
+        problem_wording: decisions.problem.clone(),
         caller,
         may_change,
         trend_start: Time::new(trend_start),

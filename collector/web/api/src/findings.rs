@@ -12,8 +12,8 @@ use api_core::render::{AnyRecord, LogRecord};
 use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes};
 use api_types::findings::{
-    Callee, Fault, FaultCaller, FaultDetail, FaultStats, FaultValue, Findings, Incident, NewPattern, Release,
-    SharedAttribute,
+    Callee, Fault, FaultCaller, FaultDetail, FaultStats, FaultValue, FaultWording, Findings, Incident, NewPattern,
+    Release, SharedAttribute,
 };
 use api_types::services::NodeKindName;
 use axum::extract::FromRef;
@@ -188,6 +188,7 @@ pub(crate) fn fault(fault: &findings::Fault) -> Fault {
         id: fault.id.clone(),
         incident: fault.incident.clone(),
         title: fault.headline(),
+        wording: Some(FaultWording { headline: fault.wording(), work: fault.work(usize::MAX) }),
         kind: fault.kind.name().to_owned(),
         service: fault.service.to_string(),
         calls: fault
@@ -252,6 +253,7 @@ pub(crate) fn pattern(pattern: &findings::NewPattern) -> NewPattern<AnyRecord<'_
         service: pattern.service.to_string(),
         pattern: pattern.pattern.to_string(),
         message: pattern.message.to_string(),
+        wording: Some(pattern.wording()),
         since: Time::new(pattern.since),
         until: pattern.until.map(Time::new),
         records: pattern.records,

@@ -217,7 +217,7 @@ fn respond(ctx: &QueryContext<'_>, evaluated: &GateEvaluation) -> Result<Buffere
     ctx.json(&Gate {
         verdict: verdict.to_owned(),
         reason: reason.map(str::to_owned),
-        summary: ctx.lacks().after(summary(evaluated)),
+        summary: ctx.lacks().after(summary(evaluated)).into(),
         is_final: response.is_final,
         at: Time::new(request.at),
         since: request.since.map(Time::new),

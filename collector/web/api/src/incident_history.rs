@@ -26,6 +26,7 @@ use service::telemetry::AUDIT_TARGET;
 use service::{ApiError, Scope};
 use std::cmp::Ordering;
 use std::sync::Arc;
+use wording::{Language, Wording};
 
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -216,11 +217,13 @@ fn respond(
     records.sort_by(|left, right| compare(&left.incident, &right.incident));
     let silences = book.silences.in_effect();
     let listed = records.iter().take(limit).map(|record| render(record, book, &viewer.tenant, &silences));
+    let problems: Vec<Wording> = book.incidents.damage().into_iter().map(ApiError::into_wording).collect();
     ctx.json(&IncidentList {
         incidents: listed.collect(),
         total: records.len(),
         open: records.iter().filter(|record| record.incident.closed.is_none()).count(),
-        problems: book.incidents.damage().into_iter().map(|error| error.into_parts().1).collect(),
+        problems: Wording::in_english(&problems),
+        problem_wordings: problems,
         caller: viewer.name.clone(),
         may_change: viewer.may_change,
     })
@@ -250,7 +253,8 @@ fn has_words(record: &IncidentRecord, words: &[&str]) -> bool {
     let incident = &record.incident;
     let mut text = format!("{} {} {}", incident.id, incident.severity.name(), incident.affects().join(" "));
     for finding in &incident.findings {
-        text += &format!(" {} {}", finding.headline(), finding.korean_headline());
+        let headline = finding.wording();
+        text += &format!(" {headline} {}", headline.text(Language::Korean));
     }
     for event in &record.events {
         text += &format!(" {} {}", event.by, event.text);

@@ -137,8 +137,7 @@ fn details(ctx: &QueryContext<'_>, params: DetailsParams) -> Result<BufferedResp
         Target::Host { .. } | Target::Workload { .. } | Target::Pod { .. } | Target::Service(_) => None,
     };
     if let Some((noun, name)) = unknown {
-        let message =
-            format!("no metrics of the {noun} {name:?} in this time range; check its name, or choose another range");
+        let message = wording::query::object_without_metrics(noun, name);
         return Err(ApiError::new(ErrorClass::NotFound, message));
     }
     check_unambiguous(target, &details)?;

@@ -63,7 +63,7 @@ pub(crate) fn declare(routes: &mut Routes) {
 fn runtime(ctx: &QueryContext<'_>, params: RuntimeParams) -> Result<BufferedResponse, ApiError> {
     let RuntimeParams { service, namespace, cluster, .. } = &params;
     if service.is_empty() || service.len() > SERVICE_BYTES_MAX {
-        return Err(ApiError::parameter("service", "give the name of a service"));
+        return Err(ApiError::parameter("service", wording::query::service_missing()));
     }
     let range = read_range(ctx, &params.time)?;
     let limit = number("limit", params.limit.as_deref(), 1..=OBJECTS_MAX, OBJECTS_DEFAULT)?;

@@ -102,7 +102,7 @@ async fn save(
 ) -> Result<BufferedResponse, ApiError> {
     let Saved { name, path, replaces } = state.read_change(&access, Scope::Edit, request, "a view").await?;
     let name = parse_name("name", &name)?;
-    let path = ViewPath::parse(&path).map_err(|error| ApiError::parameter("path", error.to_string()))?;
+    let path = ViewPath::parse(&path).map_err(|error| ApiError::parameter("path", error))?;
     let replaces = replaces.map(|text| parse_name("replaces", &text)).transpose()?;
     change(&state, store, &access, "saved", name.clone(), move |store, tenant| {
         store.save(tenant, store::View { name, path }, replaces.as_ref())
@@ -112,7 +112,7 @@ async fn save(
 
 /// Parses a view's name; an error names the parameter.
 fn parse_name(parameter: &'static str, text: &str) -> Result<ViewName, ApiError> {
-    ViewName::parse(text).map_err(|error| ApiError::parameter(parameter, error.to_string()))
+    ViewName::parse(text).map_err(|error| ApiError::parameter(parameter, error))
 }
 
 async fn delete(
@@ -122,7 +122,7 @@ async fn delete(
     params: Params<Named>,
 ) -> Result<BufferedResponse, ApiError> {
     access.require(Scope::Edit)?;
-    let name = ViewName::parse(&given(params)?.name).map_err(|error| ApiError::parameter("name", error.to_string()))?;
+    let name = ViewName::parse(&given(params)?.name).map_err(|error| ApiError::parameter("name", error))?;
     change(&state, store, &access, "deleted", name.clone(), move |store, tenant| store.delete(tenant, &name)).await
 }
 

@@ -174,11 +174,8 @@ fn whole(ctx: &QueryContext<'_>, trace_id: String, params: TraceParams) -> Resul
     if whole.spans.records.is_empty() && whole.logs.records.is_empty() && whole.cut_short().is_none() {
         let message = match digits {
             // Some senders have ids of half the length.
-            16 | 32 => format!(
-                "trace {trace_id} not found: it may not have been sampled, may have expired, or may not have arrived \
-                 yet"
-            ),
-            _ => format!("trace not found; a trace id has 32 digits, but this one has {digits}"),
+            16 | 32 => wording::query::trace_not_found(trace_id),
+            _ => wording::query::trace_id_too_short(digits),
         };
         return Err(ApiError::new(ErrorClass::NotFound, whole.lacks.after(message)));
     }

@@ -7,6 +7,7 @@
 use crate::dashboard::{Dashboard, HEIGHT_DEFAULT, Keyword, Overlay, Panel, SINCE_DEFAULT, WIDTH_DEFAULT};
 use crate::limits::{FILE_BYTES_MAX, PANELS_MAX, PROBLEMS_MAX};
 use crate::validation::Violation;
+use wording::Wording;
 use yaml::{LocatedError, Node, Settings, YamlError};
 
 const SETTINGS: Settings =
@@ -18,10 +19,10 @@ const OVERLAY_KEYS: [&str; 3] = ["query", "legend", "dashed"];
 
 /// The errors of a dashboard's file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{}", problems.join("\n"))]
+#[error("{}", Wording::in_english(problems).join("\n"))]
 pub struct InvalidDashboard {
     /// Each has the form `FILE:LINE:COLUMN: message`, or `FILE: message`.
-    pub problems: Vec<String>,
+    pub problems: Vec<Wording>,
 }
 
 /// Collects the errors of one file.
@@ -42,11 +43,13 @@ impl Dashboard {
             return Ok(dashboard);
         }
         errors.sort_by_key(|error| (error.line, error.column));
-        let mut problems: Vec<String> = (errors.iter().take(PROBLEMS_MAX))
-            .map(|LocatedError { line, column, message }| format!("{file}:{line}:{column}: {message}"))
+        let mut problems: Vec<Wording> = (errors.iter().take(PROBLEMS_MAX))
+            .map(|LocatedError { line, column, message }| {
+                wording::file::in_file(format!("{file}:{line}:{column}"), message.clone())
+            })
             .collect();
         if errors.len() > PROBLEMS_MAX {
-            problems.push(format!("{file}: {} more errors", errors.len() - PROBLEMS_MAX));
+            problems.push(wording::file::in_file(file, wording::file::more_errors(errors.len() - PROBLEMS_MAX)));
         }
         Err(InvalidDashboard { problems })
     }
@@ -72,10 +75,10 @@ fn root(text: &str) -> Result<Node, LocatedError> {
     })?;
     let (line, message) = match documents.as_slice() {
         [only] => return only.root.entries().map(|_| only.root.clone()),
-        [] => (1, "the file is empty; a dashboard needs `name` and `panels`"),
-        [_, second, ..] => (second.line, "a file can have only one dashboard; move this one to another file"),
+        [] => (1, wording::dashboard::file_empty()),
+        [_, second, ..] => (second.line, wording::dashboard::several_in_file()),
     };
-    Err(LocatedError { line, column: 1, message: message.to_owned() })
+    Err(LocatedError { line, column: 1, message })
 }
 
 impl Reader {
@@ -141,7 +144,7 @@ impl Reader {
         let dashed = self.text(node, "dashed");
         let is_dashed = yaml::parse_boolean(&dashed);
         if is_dashed.is_none() && !dashed.is_empty() {
-            self.locate(node, vec![Violation { key: "dashed", message: "dashed must be true or false".to_owned() }]);
+            self.locate(node, vec![Violation { key: "dashed", message: wording::dashboard::invalid_dashed() }]);
         }
         Some(Overlay { query, legend, is_dashed: is_dashed == Some(true) })
     }
@@ -153,9 +156,9 @@ impl Reader {
             let Some(name) = self.keep(key.text()) else { continue };
             if !allowed.contains(&name) {
                 let shown = yaml::shown_key(name);
-                self.errors.push(key.error(format!("unknown key {shown:.40?}; allowed: {}", allowed.join(", "))));
+                self.errors.push(key.error(wording::file::unknown_key(shown, allowed.join(", "))));
             } else if seen.contains(&name) {
-                self.errors.push(key.error(format!("the key {name:?} appears twice")));
+                self.errors.push(key.error(wording::file::repeated_key(name)));
             } else {
                 seen.push(name);
             }
@@ -186,7 +189,7 @@ impl Reader {
         let found = T::ALL.iter().find(|(_, word)| *word == text).map(|(value, _)| *value);
         if found.is_none() {
             let allowed: Vec<&str> = T::ALL.iter().map(|(_, word)| *word).collect();
-            let message = format!("{key} must be one of {}", allowed.join(", "));
+            let message = wording::dashboard::invalid_keyword(key, allowed.join(", "));
             self.errors.push(node.get(key).unwrap_or(node).error(message));
         }
         found

@@ -17,6 +17,7 @@ use measure::{Period, Translation};
 use model::{Environment, Field, Filter, Pipe, Signal, StatGroup};
 use serde_json::{Value, json};
 use std::time::Duration;
+use wording::Wording;
 
 /// The version of the model that the dashboards in dashboards/ use too.
 const SCHEMA_VERSION: u32 = 39;
@@ -27,8 +28,6 @@ const GRID_ROWS_PER_ROW: u32 = 8;
 const LIST_ROWS: u32 = 50;
 /// The time buckets of a chart, as in the web UI. More are widened.
 const BUCKETS_MAX: u32 = 360;
-const LAST_VALUES_ONLY: &str =
-    "the table has only the last values, of the series that still exist at the end of the range";
 
 /// Translates a dashboard.
 pub(crate) fn export(dashboard: &Dashboard) -> DashboardExport {
@@ -44,12 +43,14 @@ pub(crate) fn export(dashboard: &Dashboard) -> DashboardExport {
         exported["title"] = json!(panel.title);
         exported["gridPos"] = position;
         if is_translated && !messages.is_empty() {
-            exported["description"] = json!(format!("Differences from Outrigger: {}.", messages.join("; ")));
+            exported["description"] =
+                json!(format!("Differences from Outrigger: {}.", Wording::in_english(&messages).join("; ")));
         }
         notes.extend(messages.into_iter().map(|message| PanelNote {
             panel: panel.title.clone(),
             is_translated,
-            message,
+            message: message.to_string(),
+            wording: message,
         }));
         panels.push(exported);
     }
@@ -115,9 +116,11 @@ fn translate(
     panel: &Panel,
     environment: Option<&Environment>,
     range: Duration,
-) -> Result<(Value, Vec<String>), String> {
+) -> Result<(Value, Vec<Wording>), Wording> {
     let (mut exported, notes) = match panel.language.signal() {
-        None if panel.kind == PanelKind::Table => (promql_panel(panel, environment), vec![LAST_VALUES_ONLY.to_owned()]),
+        None if panel.kind == PanelKind::Table => {
+            (promql_panel(panel, environment), vec![wording::grafana::last_values_only()])
+        }
         None => (promql_panel(panel, environment), Vec::new()),
         Some(signal) => search_panel(panel, signal, environment, range)?,
     };
@@ -172,7 +175,7 @@ fn search_panel(
     signal: Signal,
     environment: Option<&Environment>,
     range: Duration,
-) -> Result<(Value, Vec<String>), String> {
+) -> Result<(Value, Vec<Wording>), Wording> {
     let (filter, mut pipes) = parse_search(&panel.query, signal)?;
     let mut conditions = vec![filter];
     conditions.extend(environment.map(conditions::environment_filter));

@@ -12,6 +12,7 @@ use service::reload::{FileChange, FileSet, Settling};
 use std::collections::BTreeMap;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
+use wording::Wording;
 
 /// A folder of dashboards, as it was when it was last read.
 pub struct DashboardFolder {
@@ -21,13 +22,13 @@ pub struct DashboardFolder {
     /// By file name.
     files: BTreeMap<String, ProvisionedFile>,
     /// Why some or all files are not read.
-    problem: Option<String>,
+    problem: Option<Wording>,
 }
 
 #[derive(Default)]
 struct ProvisionedFile {
     last_valid: Option<Dashboard>,
-    problems: Vec<String>,
+    problems: Vec<Wording>,
 }
 
 /// The dashboards of a folder.
@@ -35,7 +36,7 @@ struct ProvisionedFile {
 pub(crate) struct Provisioned {
     /// By the name of the dashboard, each with the name of its file.
     pub(crate) dashboards: BTreeMap<String, (String, Dashboard)>,
-    pub(crate) problems: Vec<String>,
+    pub(crate) problems: Vec<Wording>,
 }
 
 impl DashboardFolder {
@@ -51,14 +52,13 @@ impl DashboardFolder {
         let mut names = match file_names(&self.path) {
             Ok(names) => names,
             Err(error) => {
-                self.problem = Some(format!("cannot list the folder of collector.dashboards.folder: {error}"));
+                self.problem = Some(wording::dashboard::folder_unreadable(error));
                 return self.problem != previous_problem;
             }
         };
         if names.len() > PROVISIONED_FILES_MAX {
             names.truncate(PROVISIONED_FILES_MAX);
-            self.problem =
-                Some(format!("only the first {PROVISIONED_FILES_MAX} dashboard files are read; remove some"));
+            self.problem = Some(wording::dashboard::too_many_files(PROVISIONED_FILES_MAX));
         }
         let paths: Vec<PathBuf> = names.iter().map(|name| self.path.join(name)).collect();
         let changes = self.versions.changes(&paths, settling, &|path| read_text(&file_name(path), path));
@@ -78,7 +78,7 @@ impl DashboardFolder {
     /// The number of valid dashboards, and all errors.
     pub fn report(&self) -> (usize, Vec<String>) {
         let Provisioned { dashboards, problems } = self.provisioned();
-        (dashboards.len(), problems)
+        (dashboards.len(), Wording::in_english(&problems))
     }
 
     pub(crate) fn provisioned(&self) -> Provisioned {
@@ -88,7 +88,7 @@ impl DashboardFolder {
             let Some(dashboard) = &file.last_valid else { continue };
             let name = &dashboard.name;
             if let Some((first, _)) = all.dashboards.get(name) {
-                all.problems.push(format!("{file_name}: {first} already has the name {name:?}; rename one of them"));
+                all.problems.push(wording::dashboard::name_in_two_files(file_name, first, name));
             } else {
                 all.dashboards.insert(name.clone(), (file_name.clone(), dashboard.clone()));
             }
@@ -114,7 +114,7 @@ pub fn read_dashboard_file(path: &Path) -> Result<Dashboard, InvalidDashboard> {
 }
 
 fn parse(name: &str, text: Result<String, String>) -> Result<Dashboard, InvalidDashboard> {
-    let text = text.map_err(|problem| InvalidDashboard { problems: vec![problem] })?;
+    let text = text.map_err(|problem| InvalidDashboard { problems: vec![problem.into()] })?;
     Dashboard::from_yaml(name, &text)
 }
 

@@ -6,6 +6,7 @@ use crate::dashboard::Dashboard;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::json::Time;
+use wording::Wording;
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct DashboardList {
@@ -13,6 +14,9 @@ pub struct DashboardList {
     pub dashboards: Vec<DashboardSummary>,
     /// Errors in provisioned files, and other reasons why a dashboard is missing or outdated.
     pub problems: Vec<String>,
+    /// The same in each language.
+    #[serde(default)]
+    pub problem_wordings: Vec<Wording>,
 }
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
@@ -71,4 +75,7 @@ pub struct PanelNote {
     /// If false, the export has a text with this note in the panel's place.
     pub is_translated: bool,
     pub message: String,
+    /// The same in each language.
+    #[serde(default)]
+    pub wording: Wording,
 }

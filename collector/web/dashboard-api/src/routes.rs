@@ -22,6 +22,7 @@ use service::openapi::Operation;
 use service::telemetry::AUDIT_TARGET;
 use service::{ApiError, Scope};
 use std::sync::Arc;
+use wording::Wording;
 
 const TAG: &str = "dashboards";
 const READ_ERRORS: &[u16] = &[400, 404, 500, 503];
@@ -261,7 +262,7 @@ async fn apply(
     let applied = state
         .change_on_disk(&access, move |_| {
             let dashboard = Dashboard::from_yaml("yaml", &file.yaml)
-                .map_err(|invalid| ApiError::parameter("yaml", invalid.to_string()))?;
+                .map_err(|invalid| ApiError::parameter("yaml", Wording::join(invalid.problems, "\n")))?;
             let outcome = store.apply(&author, &dashboard, &overwrite)?;
             Ok(AppliedDashboard { revision: dashboard.revision(), name: dashboard.name, outcome })
         })

@@ -22,6 +22,7 @@ use service::tenant_file::{self, Entry, ReadError, TenantEntries, TenantFile, pu
 use std::cell::Cell;
 use std::path::Path;
 use std::sync::Arc;
+use wording::Wording;
 
 /// The dashboards of a data directory, and of the folder in the configuration.
 pub struct DashboardStore {
@@ -131,11 +132,11 @@ impl DashboardStore {
         let mut dashboards: Vec<DashboardSummary> = (provisioned.dashboards.values())
             .map(|(file, dashboard)| DashboardSummary { file: Some(file.clone()), ..summary(dashboard) })
             .collect();
-        let saved = self.saved.for_tenant(tenant).map_err(|error| problems.push(error.into_parts().1));
+        let saved = self.saved.for_tenant(tenant).map_err(|error| problems.push(error.into_wording()));
         for entry in saved.unwrap_or_default().iter() {
             let name = entry.name();
             if let Some((file, _)) = provisioned.dashboards.get(name) {
-                problems.push(format!("{file} hides the saved dashboard {name:?}; change the name in that file"));
+                problems.push(wording::dashboard::hidden_by_file(file, name));
                 continue;
             }
             let changed_at = Some(Time::from_unix_ms(entry.changed_ms));
@@ -146,7 +147,7 @@ impl DashboardStore {
             });
         }
         dashboards.sort_by(|left, right| left.name.cmp(&right.name));
-        DashboardList { dashboards, problems }
+        DashboardList { dashboards, problems: Wording::in_english(&problems), problem_wordings: problems }
     }
 
     pub(crate) fn find(&self, tenant: &TenantName, name: &str) -> Result<ShownDashboard, ApiError> {
@@ -255,7 +256,7 @@ impl DashboardStore {
             let name = entry.name();
             self.require_writable(tenant, name)?;
             if position(all, name).is_ok() {
-                let message = format!("a dashboard named {name:?} already exists; choose another name");
+                let message = wording::dashboard::exists(name);
                 return Err(ApiError::parameter("name", message));
             }
             saved.set(Some(entry.dashboard.clone()));
@@ -275,14 +276,14 @@ impl DashboardStore {
     fn require_writable(&self, tenant: &TenantName, name: &str) -> Result<(), ApiError> {
         let provisioned = self.provisioned_for(tenant);
         let Some((file, _)) = provisioned.dashboards.get(name) else { return Ok(()) };
-        let message = format!("the dashboard {name:?} is provisioned from {file}; edit that file, or use another name");
+        let message = wording::dashboard::provisioned(name, file);
         Err(ApiError::parameter("name", message))
     }
 }
 
 fn position(all: &[SavedDashboard], name: &str) -> Result<usize, ApiError> {
     all.iter().position(|entry| entry.name() == name).ok_or_else(|| {
-        let message = format!("there is no dashboard named {name:?}; it may have been renamed or deleted");
+        let message = wording::dashboard::not_found(name);
         ApiError::new(ErrorClass::NotFound, message)
     })
 }
@@ -291,13 +292,12 @@ fn require_revision(dashboard: &Dashboard, revision: &str) -> Result<(), ApiErro
     if dashboard.revision() == revision {
         return Ok(());
     }
-    let message = "someone else has changed this dashboard, so your change was not saved; check it and try again";
+    let message = wording::dashboard::changed();
     Err(ApiError::parameter("revision", message).with_code("conflict"))
 }
 
 fn edited(name: &str) -> ApiError {
-    let message =
-        format!("the dashboard {name:?} has edits that this file would overwrite; review them, then force the change");
+    let message = wording::dashboard::edited(name);
     ApiError::parameter("yaml", message).with_code("conflict")
 }
 
@@ -306,9 +306,7 @@ fn require_capacity(all: &[SavedDashboard]) -> Result<(), ApiError> {
         return Ok(());
     }
     let mebibytes = BYTES_PER_TENANT_MAX >> 20;
-    let message = format!(
-        "a tenant can have at most {DASHBOARDS_PER_TENANT_MAX} dashboards of {mebibytes} MiB in all; delete one first"
-    );
+    let message = wording::dashboard::too_many(DASHBOARDS_PER_TENANT_MAX, mebibytes);
     Err(ApiError::new(ErrorClass::TooLarge, message))
 }
 

@@ -8,12 +8,13 @@ use basics::Timestamp;
 use model::{Filter, Pipe, Present, Signal, StatGroup};
 use service::ApiError;
 use std::ops::RangeInclusive;
+use wording::Wording;
 
 /// A key with an invalid value.
 #[derive(Debug)]
 pub(crate) struct Violation {
     pub(crate) key: &'static str,
-    pub(crate) message: String,
+    pub(crate) message: Wording,
 }
 
 #[derive(Default)]
@@ -39,10 +40,10 @@ impl Dashboard {
             found.check_line("environment", &self.environment);
         }
         if !is_range(&self.since) {
-            found.add("since", "since must be a number and one of s, m, h, d and w, such as 30m or 6h".to_owned());
+            found.add("since", wording::dashboard::invalid_since());
         }
         if self.panels.len() > PANELS_MAX {
-            found.add("panels", format!("a dashboard can have at most {PANELS_MAX} panels; start another one"));
+            found.add("panels", wording::dashboard::too_many_panels(PANELS_MAX));
         }
         found.0
     }
@@ -52,8 +53,7 @@ impl Dashboard {
         if self.encode().len() <= DASHBOARD_BYTES_MAX {
             return Ok(());
         }
-        let message =
-            format!("a dashboard can have at most {DASHBOARD_BYTES_MAX} bytes of queries and titles; split it");
+        let message = wording::dashboard::too_large(DASHBOARD_BYTES_MAX);
         Err(Violation { key: "panels", message })
     }
 }
@@ -74,10 +74,7 @@ impl Panel {
         let kinds = self.language.kinds();
         if !kinds.contains(&self.kind) {
             let allowed: Vec<&str> = kinds.iter().map(|kind| kind.word()).collect();
-            found.add(
-                "kind",
-                format!("the kind of a {} panel must be one of {}", self.language.word(), allowed.join(", ")),
-            );
+            found.add("kind", wording::dashboard::invalid_kind(self.language.word(), allowed.join(", ")));
         }
         if let Err(message) = self.check_query() {
             found.add("query", message);
@@ -87,18 +84,18 @@ impl Panel {
             found.check_line("legend", &self.legend);
         }
         if self.overlays.len() > OVERLAYS_MAX {
-            found.add("overlays", format!("a chart can have at most {OVERLAYS_MAX} overlays"));
+            found.add("overlays", wording::dashboard::too_many_overlays(OVERLAYS_MAX));
         }
         for (number, overlay) in (1..=OVERLAYS_MAX).zip(&self.overlays) {
             if let Err(message) = check_length(&overlay.query).and_then(|()| check_promql(&overlay.query)) {
-                found.add("overlays", format!("overlay {number}: {message}"));
+                found.add("overlays", wording::dashboard::in_overlay(number, message));
             }
             if !overlay.legend.is_empty() {
                 found.check_line("legend", &overlay.legend);
             }
         }
         if self.columns.len() > COLUMNS_MAX {
-            found.add("columns", format!("a panel can have at most {COLUMNS_MAX} columns"));
+            found.add("columns", wording::dashboard::too_many_columns(COLUMNS_MAX));
         }
         for column in self.columns.iter().take(COLUMNS_MAX) {
             found.check_line("columns", column);
@@ -106,23 +103,19 @@ impl Panel {
         found.0
     }
 
-    fn check_query(&self) -> Result<(), String> {
+    fn check_query(&self) -> Result<(), Wording> {
         check_length(&self.query)?;
         let Some(signal) = self.language.signal() else { return check_promql(&self.query) };
         let (_, pipes) = parse_search(&self.query, signal)?;
         match self.kind {
-            PanelKind::Chart if !pipes.iter().any(has_time_buckets) => {
-                Err("the chart of a search needs time buckets, as in `| stats count() by 1m`".to_owned())
-            }
-            PanelKind::Table if pipes.is_empty() => {
-                Err("the table of a search needs a pipe, as in `| stats count() by service`".to_owned())
-            }
+            PanelKind::Chart if !pipes.iter().any(has_time_buckets) => Err(wording::dashboard::chart_without_buckets()),
+            PanelKind::Table if pipes.is_empty() => Err(wording::dashboard::table_without_pipe()),
             PanelKind::Chart | PanelKind::Table => Ok(()),
             PanelKind::Heatmap | PanelKind::Volume | PanelKind::Records | PanelKind::Patterns | PanelKind::Traces => {
                 if pipes.is_empty() {
                     Ok(())
                 } else {
-                    Err("only a table or a chart can have pipes".to_owned())
+                    Err(wording::dashboard::pipes_not_allowed())
                 }
             }
         }
@@ -130,20 +123,20 @@ impl Panel {
 }
 
 impl Violations {
-    fn add(&mut self, key: &'static str, message: String) {
+    fn add(&mut self, key: &'static str, message: Wording) {
         self.0.push(Violation { key, message });
     }
 
     fn check_line(&mut self, key: &'static str, text: &str) {
         let is_plain = !text.is_empty() && text == text.trim() && !text.contains(char::is_control);
         if !is_plain || text.chars().count() > NAME_CHARS_MAX {
-            self.add(key, format!("{key} must be one line of 1 to {NAME_CHARS_MAX} characters, without outer spaces"));
+            self.add(key, wording::dashboard::invalid_line(key, NAME_CHARS_MAX));
         }
     }
 
     fn check_range(&mut self, key: &'static str, value: u8, allowed: RangeInclusive<u8>) {
         if !allowed.contains(&value) {
-            self.add(key, format!("{key} must be a number from {} to {}", allowed.start(), allowed.end()));
+            self.add(key, wording::dashboard::invalid_number(key, allowed.start(), allowed.end()));
         }
     }
 
@@ -152,38 +145,41 @@ impl Violations {
         let is_promql = panel.language == PanelLanguage::Promql;
         let has_series = is_promql && panel.kind != PanelKind::Heatmap;
         let has_columns = !is_promql && matches!(panel.kind, PanelKind::Records | PanelKind::Chart);
-        let keys = [
-            ("unit", panel.unit.is_some() && !is_promql, "PromQL"),
-            ("legend", !panel.legend.is_empty() && !has_series, "the charts and tables of PromQL"),
-            ("overlays", !panel.overlays.is_empty() && !has_series, "the charts and tables of PromQL"),
-            ("order", panel.order.is_some() && panel.kind != PanelKind::Traces, "traces"),
-            ("columns", !panel.columns.is_empty() && !has_columns, "records, and the chart of a search"),
-        ];
-        for (key, is_misplaced, allowed) in keys {
-            if is_misplaced {
-                self.add(key, format!("{key} applies only to {allowed}"));
-            }
+        if panel.unit.is_some() && !is_promql {
+            self.add("unit", wording::dashboard::only_for_promql("unit"));
+        }
+        if !panel.legend.is_empty() && !has_series {
+            self.add("legend", wording::dashboard::only_for_series("legend"));
+        }
+        if !panel.overlays.is_empty() && !has_series {
+            self.add("overlays", wording::dashboard::only_for_series("overlays"));
+        }
+        if panel.order.is_some() && panel.kind != PanelKind::Traces {
+            self.add("order", wording::dashboard::only_for_traces("order"));
+        }
+        if !panel.columns.is_empty() && !has_columns {
+            self.add("columns", wording::dashboard::only_for_records("columns"));
         }
     }
 }
 
 /// Parses a panel's search. Relative times in it are counted from an arbitrary day.
-pub(crate) fn parse_search(query: &str, signal: Signal) -> Result<(Filter, Vec<Pipe>), String> {
+pub(crate) fn parse_search(query: &str, signal: Signal) -> Result<(Filter, Vec<Pipe>), Wording> {
     let present = Present { signal, ..Present::from(Timestamp::from_seconds(1_800_000_000)) };
     search_lang::parse_pipeline(query, present).map_err(|error| error.message)
 }
 
-fn check_promql(query: &str) -> Result<(), String> {
-    let parsed = promql::Query::parse(query).map_err(|error| format!("invalid PromQL: {error}"))?;
+fn check_promql(query: &str) -> Result<(), Wording> {
+    let parsed = promql::Query::parse(query).map_err(wording::dashboard::invalid_promql)?;
     if parsed.has_one_value_per_series() {
         return Ok(());
     }
-    Err("the query must return a scalar or an instant vector; put a range into a function such as rate()".to_owned())
+    Err(wording::dashboard::range_vector())
 }
 
-fn check_length(query: &str) -> Result<(), String> {
+fn check_length(query: &str) -> Result<(), Wording> {
     if query.len() > QUERY_BYTES_MAX {
-        return Err(format!("the query of a panel can have at most {QUERY_BYTES_MAX} bytes"));
+        return Err(wording::dashboard::query_too_long(QUERY_BYTES_MAX));
     }
     Ok(())
 }

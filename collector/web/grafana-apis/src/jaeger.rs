@@ -133,7 +133,7 @@ impl EnvelopeEnd {
     /// Names the collectors whose spans may be missing.
     fn lacking(mut self, lacks: &DataGaps) -> EnvelopeEnd {
         match &mut self.errors {
-            Some([error]) => error.msg = lacks.after(&error.msg),
+            Some([error]) => error.msg = lacks.after(&error.msg).into(),
             None => {
                 self.errors = lacks.text().map(|msg| [JaegerError { code: StatusCode::PARTIAL_CONTENT.as_u16(), msg }])
             }

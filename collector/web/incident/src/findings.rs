@@ -1,5 +1,6 @@
 //! The findings of an incident file. They compare its range with an earlier time that the file lacks, so the response is stored.
 
+use crate::headlines;
 use crate::limits::INCIDENT_JSON_BYTES_MAX;
 use crate::masking::Masker;
 use crate::output::too_large;
@@ -26,7 +27,9 @@ pub(crate) fn parse(response: BufferedResponse) -> Result<Findings, ApiError> {
     let text = response.chunks.concat();
     // Masking may lengthen it.
     let found = Some(text).filter(|text| text.len() <= INCIDENT_JSON_BYTES_MAX / 2);
-    let found: Findings = found.and_then(|text| serde_json::from_slice(&text).ok()).ok_or_else(|| too_large("size"))?;
+    let mut found: Findings =
+        found.and_then(|text| serde_json::from_slice(&text).ok()).ok_or_else(|| too_large("size"))?;
+    headlines::remove(&mut found);
     // The summary of the file says what other collectors had not delivered.
     match found.effort.cut_short.reason().filter(|reason| *reason != MISSING) {
         Some(reason) => Err(too_large(reason)),
@@ -233,6 +236,7 @@ impl IncidentFile {
         found.faults.truncate(limit);
         found.patterns.truncate(limit);
         found.releases.truncate(limit);
+        headlines::add(&mut found);
         json!(found)
     }
 }

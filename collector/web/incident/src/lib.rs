@@ -9,6 +9,7 @@
 
 mod archive;
 mod findings;
+mod headlines;
 mod limits;
 mod masking;
 mod output;

@@ -139,7 +139,7 @@ impl Masker {
     pub(crate) fn new(fields: &str, keeps_secrets: bool) -> Result<Masker, ApiError> {
         let fields: BTreeSet<&str> = fields.split(',').map(str::trim).filter(|field| !field.is_empty()).collect();
         if fields.len() > INCIDENT_FIELDS_MAX {
-            return Err(ApiError::parameter("mask", format!("at most {INCIDENT_FIELDS_MAX} fields can be masked")));
+            return Err(ApiError::parameter("mask", wording::incident::too_many_masked_fields(INCIDENT_FIELDS_MAX)));
         }
         let is_collecting = !keeps_secrets || !fields.is_empty();
         let sure = if keeps_secrets { None } else { MaskRule::new(&[Preset::Credentials], &[], &[]).ok() };
@@ -221,8 +221,7 @@ impl Masker {
             return Ok(());
         }
         if self.values.secret_bytes > INCIDENT_SECRETS_BYTES_MAX {
-            let message =
-                "the incident cannot be saved: it has too many different secrets to mask; choose a shorter range";
+            let message = wording::incident::file_has_too_many_secrets();
             return Err(ApiError::new(ErrorClass::Invalid, message));
         }
         let mut spellings = BTreeMap::new();

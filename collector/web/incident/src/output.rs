@@ -72,17 +72,13 @@ fn internal_error(error: impl std::fmt::Display) -> ApiError {
 
 /// The refusal for a query that stopped early; `reason` is as in `cut_short`.
 pub(crate) fn too_large(reason: &str) -> ApiError {
-    let (class, advice) = match reason {
-        "replaying" => (ErrorClass::Overloaded, "the collector is still replaying its log; try again soon"),
-        "damaged" => (ErrorClass::Unavailable, "stored data in this range is damaged; run `outrigger data check`"),
-        "unreachable" => {
-            (ErrorClass::Unavailable, "parts of this range could not be fetched from remote storage; try again")
-        }
-        "deadline" => {
-            (ErrorClass::Invalid, "the query timed out; choose a shorter range, or raise collector.query.timeout")
-        }
-        "size" => (ErrorClass::Invalid, "it would be too large to open; choose a shorter range"),
-        _ => (ErrorClass::Invalid, "it needs too much memory; choose a shorter range, or raise collector.query.memory"),
+    let (class, message) = match reason {
+        "replaying" => (ErrorClass::Overloaded, wording::incident::file_while_replaying()),
+        "damaged" => (ErrorClass::Unavailable, wording::incident::file_data_damaged()),
+        "unreachable" => (ErrorClass::Unavailable, wording::incident::file_parts_unreachable()),
+        "deadline" => (ErrorClass::Invalid, wording::incident::file_timed_out()),
+        "size" => (ErrorClass::Invalid, wording::incident::file_too_large()),
+        _ => (ErrorClass::Invalid, wording::incident::file_needs_memory()),
     };
-    ApiError::new(class, format!("the incident cannot be saved: {advice}"))
+    ApiError::new(class, message)
 }

@@ -95,7 +95,7 @@ pub fn save(
         samples,
         alerts: out.alerts.clone(),
         masked: out.masker.counts(),
-        lacks: out.lacks().into_iter().chain(ctx.lacks().phrases()).collect(),
+        lacks: out.lacks().into_iter().chain(ctx.lacks().phrases().map(String::from)).collect(),
     };
     out.add(Member::Findings, found.to_string().as_bytes())?;
     out.add(Member::Summary, api_core::json::value_text(&summary).as_bytes())?;

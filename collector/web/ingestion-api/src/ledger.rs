@@ -68,19 +68,30 @@ fn page(ctx: &QueryContext<'_>, tenant: TenantName, sees_all: bool) -> Result<Bu
         .collect();
     if !sees_all {
         let [logs, spans] = [&state.logs, &state.spans].map(|of| own_storage(of, caller_tenant));
-        return ctx.json(&IngestPage { accounts, logs, spans, wal: None, replay, rules_error: None, retention });
+        return ctx.json(&IngestPage {
+            accounts,
+            logs,
+            spans,
+            wal: None,
+            replay,
+            rules_error: None,
+            rules_error_wording: None,
+            retention,
+        });
     }
     let both = [&state.logs, &state.spans];
     let left = record_store::days_left(both.iter().map(|of| (&*of.store, of.retention)), state.clock.now());
     let [logs, spans] = [0, 1]
         .map(|index| SignalStorage { parts: parts_state(&both[index].store, left.get(index).copied().flatten()) });
+    let rules_error = state.ingest.active_rules().error();
     ctx.json(&IngestPage {
         accounts,
         logs,
         spans,
         wal: Some(wal_state(state.ingest.log().view())),
         replay,
-        rules_error: state.ingest.active_rules().error(),
+        rules_error: rules_error.as_ref().map(ToString::to_string),
+        rules_error_wording: rules_error,
         retention,
     })
 }

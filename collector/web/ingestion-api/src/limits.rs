@@ -23,5 +23,7 @@ pub(crate) const USAGE_ROWS_MAX: usize = 100;
 pub(crate) const SAVED_RULE_SET_BYTES_MAX: usize = 8 * 1024;
 /// Most ingestion rules that a tenant may save.
 pub(crate) const SAVED_INGESTION_RULES_MAX: usize = 50;
+/// Most memory that the regular expressions of a tenant's saved rules may take, by their estimate. A save beyond it is refused.
+pub(crate) const SAVED_REGEX_BYTES_MAX: usize = 32 * 1024 * 1024;
 /// Largest file of saved ingestion rules, which all tenants share.
 pub(crate) const SAVED_INGESTION_RULES_BYTES_MAX: u64 = 4 * 1024 * 1024;

@@ -16,12 +16,13 @@ use ingest_rules::limits::FILE_BYTES_MAX;
 use ingest_rules::{
     ApplyError, Context, ORIGINAL_KEY, Rule, RuleCount, RuleError, ShownFields, parse_rules, shown_records,
 };
-use model::{Filter, Record, Signal};
+use model::{Filter, Record, SAMPLE_RATE_KEY, Signal, TraceId, Value};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use service::ApiError;
 use service::openapi::Operation;
 use std::sync::Arc;
+use wording::Wording;
 
 /// The fields that an example shows even if they do not change.
 const ALWAYS_SHOWN: [&str; 5] = ["time", "level", "service", "body", "name"];
@@ -70,13 +71,14 @@ pub(crate) fn declare(routes: &mut Routes) {
 }
 
 pub(super) fn rule_effect(name: &str, signal: &str, count: RuleCount) -> RuleEffect {
-    let RuleCount { matched, dropped, failed, problem } = count;
-    RuleEffect { name: name.to_owned(), signal: signal.to_owned(), matched, dropped, failed, problem }
+    let RuleCount { matched, dropped, failed, problem: problem_wording } = count;
+    let problem = problem_wording.as_ref().map(ToString::to_string);
+    RuleEffect { name: name.to_owned(), signal: signal.to_owned(), matched, dropped, failed, problem, problem_wording }
 }
 
 /// Lists the errors of a text of rules, one on each line.
 pub(super) fn invalid_rules(errors: &[RuleError]) -> ApiError {
-    ApiError::parameter("rules", errors.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"))
+    ApiError::parameter("rules", Wording::join(errors.iter().map(RuleError::wording), "\n"))
 }
 
 async fn respond(
@@ -120,10 +122,16 @@ fn preview(ctx: &QueryContext<'_>, params: &PreviewParams, tenant: &TenantName) 
         let mut trial = Trial { signal, rules, counts, oldest: present.now.saturating_sub(retention) };
         let request = SampleRequest { filter: &filter, range, records_max: PREVIEW_RECORDS };
         let tried_before = tried;
+        let mut arrived = 0.0;
+        let mut dropped = 0.0;
         let sample = executor::sample(&snapshot, request, ctx.guard, &mut |record, guard| {
-            let example = trial.run(record, guard);
+            let (record, rate) = as_arrived(record);
+            let example = trial.run(&record, guard);
             guard.check()?;
-            examples.offer(example.map_err(|_| Stop::CutShort(CutShort::Memory))?);
+            let example = example.map_err(|_| Stop::CutShort(CutShort::Memory))?;
+            arrived += rate;
+            dropped += if example.dropped_by.is_some() { rate } else { 0.0 };
+            examples.offer(example);
             tried += 1;
             Ok(())
         })?;
@@ -131,9 +139,13 @@ fn preview(ctx: &QueryContext<'_>, params: &PreviewParams, tenant: &TenantName) 
         let everything = SampleRequest { filter: &Filter::All, range, records_max: 1 };
         let stored = executor::sample(&snapshot, everything, ctx.guard, &mut |_, _| Ok(()))?;
         cut_short = cut_short.or(sample.cut_short).or(stored.cut_short);
-        let dropped_of_tried: u64 = trial.counts.iter().map(|count| count.dropped).sum();
-        let dropped = sample.matched.saturating_mul(dropped_of_tried).checked_div(tried - tried_before).unwrap_or(0);
-        shares.push(DroppedShare { signal: signal.name().to_owned(), stored: stored.matched, dropped });
+        let scale = sample.matched as f64 / (tried - tried_before).max(1) as f64;
+        let unmatched = stored.matched.saturating_sub(sample.matched);
+        shares.push(DroppedShare {
+            signal: signal.name().to_owned(),
+            stored: unmatched + whole(arrived * scale),
+            dropped: whole(dropped * scale),
+        });
         effects.extend(
             trial.rules.iter().zip(trial.counts).map(|(rule, count)| rule_effect(&rule.name, signal.name(), count)),
         );
@@ -160,14 +172,15 @@ impl Trial {
         let before = shown_records(&[], &request, &mut context)?.0.pop().unwrap_or_default();
         let (mut after, counts) = shown_records(&self.rules, &request, &mut context)?;
         let fields = compare(&before, after.pop().as_ref());
-        let mut example = RuleExample { dropped_by: None, problems: Vec::new(), fields };
+        let mut example = RuleExample { dropped_by: None, problems: Vec::new(), problem_wordings: Vec::new(), fields };
         for ((rule, total), count) in self.rules.iter().zip(&mut self.counts).zip(counts) {
             total.add(&count);
-            example.problems.extend(count.problem.map(|problem| format!("{}: {problem}", rule.name)));
+            example.problem_wordings.extend(count.problem.map(|problem| wording::step::in_rule(&rule.name, problem)));
             if count.dropped > 0 {
                 example.dropped_by = Some(rule.name.to_string());
             }
         }
+        example.problems = Wording::in_english(&example.problem_wordings);
         Ok(example)
     }
 }
@@ -193,16 +206,36 @@ fn changed_names(example: &RuleExample) -> impl Iterator<Item = &str> {
     fields.iter().filter(|field| field.before != field.after).map(|field| field.name.as_str())
 }
 
-/// A record in OTLP's JSON. If a rule has replaced its body before, it gets its line back.
-fn as_request(record: &Record) -> String {
+/// Returns a record as it may have arrived, and the number of records that it stands for.
+///
+/// If a rule has replaced its body, it gets its line back. If a rule has sampled it, it gets another trace id: its own is among
+/// the few that a sample keeps, so no larger share would drop it.
+fn as_arrived(record: &Record) -> (Record, f64) {
     let mut record = record.clone();
-    if let Some(index) = record.attributes.iter().position(|(key, _)| **key == *ORIGINAL_KEY)
-        && record.span.is_none()
+    if record.span.is_none()
+        && let Some(line) = take_attribute(&mut record, ORIGINAL_KEY)
     {
-        record.body = record.attributes.remove(index).1;
+        record.body = line;
     }
+    let Some(Value::Double(rate)) = take_attribute(&mut record, SAMPLE_RATE_KEY) else { return (record, 1.0) };
+    record.trace_id = record.trace_id.and_then(|id| TraceId::new(id.bytes().map(|byte| !byte)));
+    (record, rate.max(1.0))
+}
+
+fn take_attribute(record: &mut Record, key: &str) -> Option<Value> {
+    let index = record.attributes.iter().position(|(name, _)| **name == *key)?;
+    Some(record.attributes.remove(index).1)
+}
+
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "an estimated count is not negative")]
+fn whole(estimate: f64) -> u64 {
+    estimate.round() as u64
+}
+
+/// A record in OTLP's JSON.
+fn as_request(record: &Record) -> String {
     let resources = if record.span.is_some() { "resourceSpans" } else { "resourceLogs" };
-    format!(r#"{{"{resources}":[{}{}]}}]}}]}}"#, stream_opening(&record), stored_record(&record))
+    format!(r#"{{"{resources}":[{}{}]}}]}}]}}"#, stream_opening(record), stored_record(record))
 }
 
 /// `after` is `None` for a dropped record.

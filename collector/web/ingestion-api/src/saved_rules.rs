@@ -71,7 +71,8 @@ async fn list(
     State(store): State<Arc<IngestionRuleStore>>,
     access: Access,
 ) -> Result<BufferedResponse, ApiError> {
-    let input = (access.tenant().clone(), access.allows(Scope::Admin));
+    let may_change = access.allows(Scope::Admin) && *access.tenant() != TenantName::self_tenant();
+    let input = (access.tenant().clone(), may_change);
     let respond = move |ctx: &QueryContext<'_>, input: (TenantName, bool)| {
         let (tenant, may_change) = input;
         let saved = store.for_tenant(&tenant)?.iter().cloned().map(render).collect();

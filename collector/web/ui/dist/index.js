@@ -1,1 +1,1 @@
-import{Ft as e,Hr as t,Lt as n,Oi as r,X as i,ji as a,or as o,pt as s,ut as c}from"./shared.js";document.querySelector(`link[rel=icon]`)?.setAttribute(`href`,r(`/ui/mark.svg`)),c(),t(),n(),s(),e(),a(o(i,{}),document.body);
+import{Ft as e,Ir as t,Lt as n,Oi as r,Y as i,ar as a,ji as o,pt as s,ut as c}from"./shared.js";document.querySelector(`link[rel=icon]`)?.setAttribute(`href`,r(`/ui/mark.svg`)),c(),t(),n(),s(),e(),o(a(i,{}),document.body);

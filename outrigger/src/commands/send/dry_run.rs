@@ -116,8 +116,17 @@ impl DryRun {
         let mut text: String = self.files.iter().map(|(name, file)| file.text(name)).collect();
         if !self.rules.is_empty() {
             let effects = self.rules.iter().zip(self.rule_counts.clone()).map(|(rule, count)| {
-                let RuleCount { matched, dropped, failed, problem } = count;
-                RuleEffect { name: rule.name.to_string(), signal: "logs".to_owned(), matched, dropped, failed, problem }
+                let RuleCount { matched, dropped, failed, problem: problem_wording } = count;
+                let problem = problem_wording.as_ref().map(ToString::to_string);
+                RuleEffect {
+                    name: rule.name.to_string(),
+                    signal: "logs".to_owned(),
+                    matched,
+                    dropped,
+                    failed,
+                    problem,
+                    problem_wording,
+                }
             });
             text.extend([&effects_text(&effects.collect::<Vec<_>>()), "\n"]);
         }

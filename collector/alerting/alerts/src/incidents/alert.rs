@@ -1,13 +1,14 @@
 //! The alerts of an incident: their labels, their texts in English or Korean, and their link.
 
 use super::history::IncidentEvent;
-use crate::locale::{Language, Locale};
+use crate::locale::Locale;
 use basics::Timestamp;
 use findings::{Finding, Notice, PatternSource, TrackedIncident};
 use infrastructure::ObjectKind;
 use model::{Environment, LabelSet};
 use rules::{Alert, AlertState};
 use std::collections::HashSet;
+use wording::Language;
 
 /// The `alertname` of every incident.
 const ALERT_NAME: &str = "Incident";
@@ -92,10 +93,7 @@ pub(crate) fn build_alert(incident: &TrackedIncident, labels: LabelSet, context:
 }
 
 fn headline(finding: &Finding, language: Language) -> String {
-    match language {
-        Language::English => finding.headline(),
-        Language::Korean => finding.korean_headline(),
-    }
+    finding.wording().text(language).to_owned()
 }
 
 /// One line: the environment, the headline of the leading finding, and how the incident ended.
@@ -150,7 +148,7 @@ fn describe(finding: &Finding, since: Timestamp, locale: Locale) -> Vec<String> 
         line += &language
             .choose(format!("; it got worse, and is counted from {time}"), format!(". 악화되어 {time}부터 집계"));
     }
-    let remarks = language.choose(fault.remarks(), fault.korean_remarks());
+    let remarks = fault.remarks().into_iter().map(|remark| remark.text(language).to_owned());
     [line].into_iter().chain(remarks).collect()
 }
 

@@ -1,10 +1,11 @@
 use super::*;
 use crate::limits::{HISTORY_BYTES_PER_TENANT_MAX, HISTORY_EVENTS_MAX, HISTORY_KEPT};
-use crate::locale::{Language, Locale};
+use crate::locale::Locale;
 use crate::silences::tests::{DIR, disk};
 use findings::{Finding, NewPattern, Notice, PatternSource, Severity};
 use model::{LabelSet, TimeRange, Zone};
 use testkit::faulty_disk::FaultyDisk;
+use wording::Language;
 
 fn minute(number: i64) -> Timestamp {
     Timestamp::from_seconds(1_800_000_000 + number * 60)

@@ -20,7 +20,6 @@ use tokio::task::JoinSet;
 
 /// How long the test fires in an Alertmanager. It must outlast the `group_wait` there, which is 30 seconds by default.
 const VALIDITY: Duration = Duration::from_secs(5 * 60);
-const NO_RECEIVERS: &str = "no receiver is configured; add chats, webhooks or alertmanagers to collector.rules in the configuration, and restart";
 
 /// What a receiver did with a test notification.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
@@ -78,15 +77,12 @@ impl AlertReceivers {
 
     fn named(&self, name: Option<&str>) -> Result<Vec<Arc<Receiver>>, ApiError> {
         if self.0.is_empty() {
-            return Err(ApiError::new(ErrorClass::Invalid, NO_RECEIVERS));
+            return Err(ApiError::new(ErrorClass::Invalid, wording::alerting::no_receivers()));
         }
         let Some(name) = name else { return Ok(self.0.clone()) };
         let Some(receiver) = self.0.iter().find(|receiver| receiver.name == name || receiver.key() == name) else {
             let keys: Vec<&str> = self.0.iter().map(|receiver| receiver.key()).collect();
-            return Err(ApiError::parameter(
-                "receiver",
-                format!("unknown receiver; choose one of {}", keys.join(", ")),
-            ));
+            return Err(ApiError::parameter("receiver", wording::alerting::unknown_receiver(keys.join(", "))));
         };
         Ok(vec![receiver.clone()])
     }
@@ -100,7 +96,7 @@ fn start_pause(receivers: &[Arc<Receiver>]) -> Result<(), ApiError> {
     let pause_end = states.iter().filter_map(|state| state.last_test).max().map(|last| last + TEST_NOTIFICATION_PAUSE);
     if let Some(pause_end) = pause_end.filter(|pause_end| *pause_end > now) {
         let seconds = (pause_end - now).as_secs() + 1;
-        let message = format!("a test notification was just sent; try again in {seconds} s");
+        let message = wording::alerting::test_too_soon(seconds);
         return Err(ApiError::new(ErrorClass::Quota, message));
     }
     for state in &mut states {

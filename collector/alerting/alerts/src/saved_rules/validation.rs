@@ -7,7 +7,6 @@ use crate::limits::{
     SAVED_RULE_PROMQL_REGEX_BYTES_MAX, SAVED_RULE_QUERY_BYTES_MAX, SAVED_RULE_REGEX_BYTES_MAX,
     SAVED_RULE_WINDOW_MINUTES_MAX,
 };
-use crate::locale::Language;
 use crate::search::StoredRecords;
 use basics::Timestamp;
 use model::{Environment, Field, Pipe, Present, QueryWatch, RecordField, SeriesError, StatFunction, StatGroup};
@@ -19,11 +18,11 @@ use service::ApiError;
 use service::tenant_file::one_line;
 use std::sync::atomic::{AtomicIsize, Ordering};
 use std::time::Duration;
+use wording::Language;
 
 const WINDOW_MINUTES_DEFAULT: u16 = 5;
 /// Larger thresholds are no exact numbers in a query.
 const THRESHOLD_MAX: f64 = 1e18;
-const TOO_LARGE: &str = "this query is too large for a saved rule; shorten it, or use a rule file";
 
 /// A rule to save.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -125,7 +124,7 @@ impl NewRule {
             _ => return Err(ApiError::parameter("above", "a rule needs one threshold; set either above or below")),
         };
         if value.abs() > THRESHOLD_MAX {
-            return Err(ApiError::parameter(direction.name(), "a threshold must be between -1e18 and 1e18"));
+            return Err(ApiError::parameter(direction.name(), wording::alerting::threshold_out_of_range()));
         }
         Ok(Threshold { direction, value, unit: self.unit })
     }
@@ -150,7 +149,7 @@ fn label_value(parameter: &'static str, text: &str) -> Result<String, ApiError> 
         return Ok(String::new());
     }
     if text.contains("{{") {
-        return Err(ApiError::parameter(parameter, format!("the name of the {parameter} must not contain {{{{")));
+        return Err(ApiError::parameter(parameter, wording::alerting::template_in_name(parameter)));
     }
     one_line(parameter, text, SAVED_RULE_NAME_CHARS_MAX)
 }
@@ -166,7 +165,7 @@ fn check_search(rule: &mut SavedRule, present: Present) -> Result<(), ApiError> 
     }
     let q = &rule.q;
     if q.len() > SAVED_RULE_QUERY_BYTES_MAX || search_lang::regex_bytes(q, present) > SAVED_RULE_REGEX_BYTES_MAX {
-        return Err(ApiError::parameter("q", TOO_LARGE));
+        return Err(ApiError::parameter("q", wording::alerting::rule_query_too_large()));
     }
     let (_, pipes) = search_lang::parse_pipeline(q, present)
         .map_err(|error| ApiError::new(error.class(), error.message).in_query(error.span, error.suggestion))?;
@@ -192,7 +191,7 @@ fn check_search(rule: &mut SavedRule, present: Present) -> Result<(), ApiError> 
     let whole =
         search_lang::parse_pipeline(&rule.query(), present).map_err(|error| ApiError::parameter("q", error.message))?.1;
     if !whole.iter().skip(pipes.len()).any(|pipe| matches!(pipe, Pipe::Where(_))) {
-        return Err(ApiError::parameter("q", "the search is incomplete; check its end"));
+        return Err(ApiError::parameter("q", wording::alerting::incomplete_search()));
     }
     Ok(())
 }
@@ -200,12 +199,8 @@ fn check_search(rule: &mut SavedRule, present: Present) -> Result<(), ApiError> 
 /// Checks the threshold of a value that is never negative, such as a count or a duration.
 fn check_reachable(threshold: Threshold) -> Result<(), ApiError> {
     let message = match threshold.direction {
-        Direction::Below if threshold.value <= 0.0 => {
-            "this value is never below 0, so the alert would never fire; to notice that nothing matches, use below 1"
-        }
-        Direction::Above if threshold.value < 0.0 => {
-            "this value is never negative, so the alert would never end; use a threshold of at least 0"
-        }
+        Direction::Below if threshold.value <= 0.0 => wording::alerting::never_below_zero(),
+        Direction::Above if threshold.value < 0.0 => wording::alerting::never_negative(),
         Direction::Above | Direction::Below => return Ok(()),
     };
     Err(ApiError::parameter(threshold.direction.name(), message))
@@ -217,10 +212,10 @@ fn measured_function(pipes: &[Pipe]) -> Result<Option<&StatFunction>, ApiError> 
     let are_per_record = before.iter().all(|pipe| matches!(pipe, Pipe::Where(_) | Pipe::Parse { .. }));
     let message = match last {
         Pipe::Stats { groups, .. } if groups.iter().any(|group| matches!(group.by, StatGroup::TimeBucket(_))) => {
-            "a saved rule has a window instead of time buckets; remove the interval from `by`"
+            wording::alerting::rule_with_time_buckets()
         }
         Pipe::Stats { columns, .. } if are_per_record && columns.len() == 1 => return Ok(Some(&columns[0].function)),
-        _ => "the pipes of a saved rule must end in one `stats` with one function, after any `where` and `parse`",
+        _ => wording::alerting::rule_without_single_function(),
     };
     Err(ApiError::parameter("q", message))
 }
@@ -235,14 +230,14 @@ fn check_promql(rule: &mut SavedRule) -> Result<(), ApiError> {
         query_text::in_environment(&rule.q, &Environment(rule.environment.as_str().into()))
     };
     if parse_promql(&rule.q)?.selectors().is_empty() {
-        return Err(ApiError::parameter("q", "the query of a saved rule must read a metric"));
+        return Err(ApiError::parameter("q", wording::alerting::rule_reads_no_metric()));
     }
     Ok(())
 }
 
 fn parse_promql(text: &str) -> Result<Query, ApiError> {
     if text.len() > SAVED_RULE_PROMQL_BYTES_MAX {
-        return Err(ApiError::parameter("q", TOO_LARGE));
+        return Err(ApiError::parameter("q", wording::alerting::rule_query_too_large()));
     }
     Query::parse_under(text, &RegexBudget::default()).map_err(|error| ApiError::parameter("q", error.to_string()))
 }
@@ -254,6 +249,10 @@ impl QueryWatch for RegexBudget {
 
     fn holds(&self, bytes: isize) -> Result<(), SeriesError> {
         let held = self.0.fetch_add(bytes, Ordering::Relaxed).saturating_add(bytes);
-        if held > SAVED_RULE_PROMQL_REGEX_BYTES_MAX { Err(SeriesError::Stopped(TOO_LARGE.to_owned())) } else { Ok(()) }
+        if held > SAVED_RULE_PROMQL_REGEX_BYTES_MAX {
+            Err(SeriesError::Stopped(wording::alerting::rule_query_too_large().into()))
+        } else {
+            Ok(())
+        }
     }
 }

@@ -13,6 +13,7 @@ use serde::Deserialize;
 use service::ApiError;
 use service::tenant_file::put_text;
 use std::ops::Range;
+use wording::Wording;
 
 const MINUTE_MS: i64 = 60_000;
 const DAY_MINUTES: u16 = 24 * 60;
@@ -48,17 +49,15 @@ pub struct Recurrence {
 
 impl NewRecurrence {
     pub(super) fn checked(&self) -> Result<Recurrence, ApiError> {
-        let invalid = |message: &str| ApiError::parameter("repeat", message);
-        let days = parse_days(&self.days)
-            .ok_or_else(|| invalid("choose at least one day of the week, such as sat, or a range such as mon-fri"))?;
-        let invalid_time = || invalid("a time of day must be between 00:00 and 24:00, such as 22:30");
+        let invalid = |message: Wording| ApiError::parameter("repeat", message);
+        let days = parse_days(&self.days).ok_or_else(|| invalid(wording::alerting::no_weekday()))?;
+        let invalid_time = || invalid(wording::alerting::invalid_time_of_day());
         let from_minute = parse_time_of_day(&self.from).ok_or_else(invalid_time)?;
         let to_minute = parse_time_of_day(&self.to).ok_or_else(invalid_time)?;
         if from_minute == DAY_MINUTES {
-            return Err(invalid("a silence cannot start at 24:00; use 00:00 of the next day"));
+            return Err(invalid(wording::alerting::silence_starts_at_midnight()));
         }
-        let zone = Zone::parse(&self.time_zone)
-            .ok_or_else(|| invalid("unknown time zone; use a name such as Asia/Seoul, or UTC"))?;
+        let zone = Zone::parse(&self.time_zone).ok_or_else(|| invalid(wording::alerting::unknown_time_zone()))?;
         Ok(Recurrence { days, from_minute, to_minute, zone })
     }
 }

@@ -12,6 +12,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use service::ApiError;
 use service::tenant_file::one_line;
+use wording::Wording;
 
 /// A silence to create.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -43,7 +44,7 @@ impl NewSilence {
         let requested_start_ms = self.starts_ms(now_ms)?;
         let ends_ms = self.ends_ms(requested_start_ms)?;
         if ends_ms <= now_ms {
-            return Err(ApiError::parameter("start", "this silence would already have ended; choose a later time"));
+            return Err(ApiError::parameter("start", wording::alerting::silence_has_ended()));
         }
         // A start in the past would mute resolutions that were due before the silence existed.
         let starts_ms = requested_start_ms.max(now_ms);
@@ -62,7 +63,7 @@ impl NewSilence {
         let id = format!("{:016x}", u64::from_le_bytes(id));
         let silence = Silence { id, matchers, starts_ms, ends_ms, recurrence, by, reason };
         if silence.periods_after(now_ms).next().is_none() {
-            let message = "this silence would end before its first occurrence; choose a later end";
+            let message = wording::alerting::silence_never_occurs();
             return Err(ApiError::parameter("repeat", message));
         }
         Ok(silence)
@@ -73,7 +74,7 @@ impl NewSilence {
         let starts_ms = Timestamp::parse_rfc3339(start).map(Timestamp::as_millis);
         starts_ms
             .filter(|starts_ms| *starts_ms <= now_ms + millis(SILENCE_DELAY_MAX))
-            .ok_or_else(|| ApiError::parameter("start", "a silence must start within a year: set `start` in RFC 3339"))
+            .ok_or_else(|| ApiError::parameter("start", wording::alerting::silence_starts_too_late()))
     }
 
     fn ends_ms(&self, starts_ms: i64) -> Result<i64, ApiError> {
@@ -86,9 +87,9 @@ impl NewSilence {
             (None, None) | (Some(_), Some(_)) => None,
         };
         let (duration_max, message) = if self.repeat.is_some() {
-            (RECURRING_SILENCE_DURATION_MAX, "a recurring silence must end within a year after its start")
+            (RECURRING_SILENCE_DURATION_MAX, wording::alerting::recurring_silence_too_long())
         } else {
-            let message = "a silence must end within 90 days after its start: set either `for`, such as 4h, or `until` in RFC 3339";
+            let message = wording::alerting::silence_too_long();
             (SILENCE_DURATION_MAX, message)
         };
         let allowed_ms = starts_ms + 1..=starts_ms + millis(duration_max);
@@ -96,26 +97,25 @@ impl NewSilence {
     }
 }
 
-fn checked_matchers(matchers: Vec<Matcher>) -> Result<Matchers, String> {
+fn checked_matchers(matchers: Vec<Matcher>) -> Result<Matchers, Wording> {
     let bytes: usize = matchers.iter().map(|matcher| matcher.name.len() + matcher.value.len()).sum();
     let regexes = matchers.iter().filter(|matcher| matcher.is_regex).count();
     if matchers.len() > SILENCE_MATCHERS_MAX || bytes > SILENCE_TEXT_BYTES_MAX || regexes > SILENCE_REGEXES_MAX {
         return Err(format!(
             "a silence can have at most {SILENCE_MATCHERS_MAX} matchers, {SILENCE_TEXT_BYTES_MAX} bytes in total, \
              and {SILENCE_REGEXES_MAX} regular expressions"
-        ));
+        )
+        .into());
     }
     if matchers.iter().any(|matcher| matcher.name.is_empty()) {
-        return Err("a matcher needs a label name".to_owned());
+        return Err("a matcher needs a label name".into());
     }
     let matchers = Matchers::compile(matchers)?;
     if matchers.matches(&LabelSet::default()) {
-        return Err("at least one matcher must not match an empty value, such as alertname=DiskFull".to_owned());
+        return Err(wording::alerting::matchers_match_everything());
     }
     if let Some(name) = matchers.find_contradiction() {
-        return Err(format!(
-            "no alert can meet all matchers for the label {name:?}; quote a value that has spaces, or use =~ for alternatives"
-        ));
+        return Err(wording::alerting::contradicting_matchers(name));
     }
     Ok(matchers)
 }

@@ -5,6 +5,7 @@
 
 use super::Slo;
 use super::indicator::equals;
+use wording::Language;
 
 /// The alert that should page: the budget would be gone within days.
 pub const FAST_BURN_ALERT: &str = "ErrorBudgetFastBurn";
@@ -13,16 +14,6 @@ pub const SLOW_BURN_ALERT: &str = "ErrorBudgetSlowBurn";
 
 /// The interval of the rules that read the most samples. Their series stay within the lookback of five minutes.
 const LONG_INTERVAL: &str = "4m";
-
-/// The language of the alerts' summaries.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum SummaryLanguage {
-    /// English.
-    #[default]
-    English,
-    /// Korean.
-    Korean,
-}
 
 /// Holds while the burn rate exceeds `burn_rate` in both windows. The short one ends an alert soon after the errors stop.
 struct Condition {
@@ -64,7 +55,7 @@ const SLOW_BURN: BurnAlert = BurnAlert {
 
 impl Slo {
     /// Writes the recording and alerting rules of SLOs as a rule file.
-    pub fn rule_file<'a>(slos: impl IntoIterator<Item = &'a Slo>, language: SummaryLanguage) -> String {
+    pub fn rule_file<'a>(slos: impl IntoIterator<Item = &'a Slo>, language: Language) -> String {
         let groups: String = slos.into_iter().map(|slo| slo.groups(language)).collect();
         if groups.is_empty() { "groups: []\n".to_owned() } else { format!("groups:\n{groups}") }
     }
@@ -74,7 +65,7 @@ impl Slo {
         group_name.rsplit_once(" (").is_some_and(|(name, _)| name == self.name)
     }
 
-    fn groups(&self, language: SummaryLanguage) -> String {
+    fn groups(&self, language: Language) -> String {
         let mut text = self.group_header("fast burn", None);
         for window in ["5m", "30m", "1h", "6h"] {
             text += &self.ratio_rule(window);
@@ -116,7 +107,7 @@ impl Slo {
         format!("      - record: {metric}\n        expr: {}\n        labels: {{ {labels} }}\n", quoted(query))
     }
 
-    fn alerting_rule(&self, alert: &BurnAlert, language: SummaryLanguage) -> String {
+    fn alerting_rule(&self, alert: &BurnAlert, language: Language) -> String {
         let conditions: Vec<String> = alert.conditions.iter().map(|condition| self.condition(condition)).collect();
         let lines = [
             format!("      - alert: {}", alert.name),
@@ -135,21 +126,21 @@ impl Slo {
         format!("({long} > {threshold} and {short} > {threshold})")
     }
 
-    fn summary(&self, alert: &BurnAlert, language: SummaryLanguage) -> String {
+    fn summary(&self, alert: &BurnAlert, language: Language) -> String {
         let subject = literal_template(format!("{} {}", self.indicator.service, self.indicator.route).trim_end());
         let share = "{{ humanizePercentage $value }}";
         let latency = self.indicator.latency_text();
         let objective = self.objective();
         let days = alert.days_max;
         match language {
-            SummaryLanguage::English => {
+            Language::English => {
                 let fault = latency.map_or("failed".to_owned(), |latency| format!("took over {latency}"));
                 format!(
                     "{subject}: {share} of recent requests {fault}. At this rate, a whole error budget of the {objective}% \
                      objective lasts less than {days} days."
                 )
             }
-            SummaryLanguage::Korean => {
+            Language::Korean => {
                 let fault =
                     latency.map_or("실패했습니다".to_owned(), |latency| format!("{latency}보다 오래 걸렸습니다"));
                 format!(

@@ -22,7 +22,7 @@ fn slo(latency: Option<Duration>) -> Slo {
 }
 
 fn rules_for(slo: &Slo) -> crate::RuleSet {
-    rule_set(&Slo::rule_file([slo], SummaryLanguage::English))
+    rule_set(&Slo::rule_file([slo], wording::Language::English))
 }
 
 /// Stores a counter that starts at 0, and rises by `increase` in each of `steps` steps.

@@ -270,7 +270,10 @@ fn the_sample_of_an_incident_that_was_sent_again_opens() {
     let incident = TrackedIncident::decode(&std::fs::read(path).unwrap()).unwrap();
     let fault = incident.findings[0].fault().unwrap();
     assert_eq!(fault.headline(), "shop: ConnectException: refused — 100% errors in calls to mysql");
-    assert_eq!((fault.remarks().concat(), fault.worsened), ("statement: SELECT 1".to_owned(), Some(NOW)));
+    assert_eq!(
+        (wording::Wording::in_english(&fault.remarks()).concat(), fault.worsened),
+        ("statement: SELECT 1".to_owned(), Some(NOW))
+    );
     assert_eq!(Vec::from_iter(incident.notices().map(|notice| notice.service)).join(" "), "nginx shop");
 }
 

@@ -216,7 +216,7 @@ fn check_translation(finding: &Finding) {
             .collect()
     };
     let english = finding.headline();
-    let korean = finding.korean_headline();
+    let korean = finding.wording().text(wording::Language::Korean).to_owned();
     // English spells out "once", "a minute" and "two minutes".
     let mut added = &figures(&korean) - &figures(&english);
     added.retain(|figure| figure != "1" && figure != "2");

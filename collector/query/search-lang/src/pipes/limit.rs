@@ -6,11 +6,10 @@ use crate::pipe_words;
 use crate::scanner::Scanner;
 use model::Pipe;
 
-const WHAT: &str = "expected a number, as in | limit 100";
-
 pub(super) fn limit(scanner: &mut Scanner<'_>) -> Result<Pipe, SearchLangError> {
-    match pipe_words::count(scanner, PIPE_LIMIT_MAX, WHAT)? {
+    let what = || wording::pipe::number_missing("| limit 100");
+    match pipe_words::count(scanner, PIPE_LIMIT_MAX, what())? {
         Some(count) => Ok(Pipe::Limit(u64::from(count))),
-        None => Err(pipe_words::missing(scanner, WHAT)),
+        None => Err(pipe_words::missing(scanner, what())),
     }
 }

@@ -15,8 +15,7 @@ pub(super) fn parse(scanner: &mut Scanner<'_>) -> Result<Pipe, SearchLangError> 
         "logfmt" => ParseSyntax::Logfmt,
         other => {
             scanner.return_to(start);
-            let what =
-                r"expected json, logfmt or regex, as in | parse json or | parse regex /user=(?P<user>\w+)/ from body";
+            let what = wording::pipe::syntax_missing();
             let error = pipe_words::missing(scanner, what);
             return Err(match nearest(other, &["regex", "json", "logfmt"]) {
                 Some(known) => error.suggest(known),
@@ -25,7 +24,7 @@ pub(super) fn parse(scanner: &mut Scanner<'_>) -> Result<Pipe, SearchLangError> 
         }
     };
     let from = if pipe_words::take_keyword(scanner, "from") {
-        Some(pipe_words::name(scanner, "expected a field name after `from`")?)
+        Some(pipe_words::name(scanner, wording::pipe::source_field_missing())?)
     } else {
         None
     };
@@ -35,13 +34,10 @@ pub(super) fn parse(scanner: &mut Scanner<'_>) -> Result<Pipe, SearchLangError> 
 fn regex_with_names(scanner: &mut Scanner<'_>) -> Result<ParseSyntax, SearchLangError> {
     scanner.skip_white_space();
     let Some(slashed) = scanner.slashed_anywhere() else {
-        return Err(pipe_words::missing(
-            scanner,
-            r"expected a regular expression between slashes, as in /user=(?P<user>\w+)/",
-        ));
+        return Err(pipe_words::missing(scanner, wording::pipe::regex_missing()));
     };
-    if regex::check(&slashed, &mut scanner.regex_cost).map_err(regex::without_quoting_advice)?.is_empty() {
-        let message = r"the regular expression needs a named group, as in /user=(?P<user>\w+)/";
+    if regex::check(&slashed, &mut scanner.regex_cost).map_err(regex::without_suggestion)?.is_empty() {
+        let message = wording::pipe::named_group_missing();
         return Err(SearchLangError::new(slashed.span, message));
     }
     Ok(ParseSyntax::Regex(slashed.text.into()))

@@ -7,6 +7,6 @@ use crate::scanner::Scanner;
 use model::Pipe;
 
 pub(super) fn patterns(scanner: &mut Scanner<'_>) -> Result<Pipe, SearchLangError> {
-    let count = pipe_words::count(scanner, TOP_VALUES_MAX, "expected a number, as in | patterns 20")?;
+    let count = pipe_words::count(scanner, TOP_VALUES_MAX, wording::pipe::number_missing("| patterns 20"))?;
     Ok(Pipe::Patterns { count })
 }

@@ -8,7 +8,7 @@ use model::{Pipe, SortKey};
 pub(super) fn sort(scanner: &mut Scanner<'_>) -> Result<Pipe, SearchLangError> {
     pipe_words::take_keyword(scanner, "by");
     let keys = pipe_words::list(scanner, |scanner| {
-        let field = pipe_words::name(scanner, "expected field names, as in | sort by count() desc, user")?;
+        let field = pipe_words::name(scanner, wording::pipe::fields_missing("| sort by count() desc, user"))?;
         let is_descending = pipe_words::take_keyword(scanner, "desc");
         if !is_descending {
             pipe_words::take_keyword(scanner, "asc");

@@ -34,18 +34,15 @@ fn column(scanner: &mut Scanner<'_>) -> Result<StatColumn, SearchLangError> {
     let name = pipe_words::word(scanner);
     if !FUNCTIONS.contains(&name) {
         scanner.return_to(start);
-        let message = format!(
-            "expected an aggregation such as count() or sum(bytes); available functions: {}",
-            FUNCTIONS.join(", ")
-        );
-        let error = pipe_words::missing(scanner, &message);
+        let message = wording::pipe::aggregation_missing(FUNCTIONS.join(", "));
+        let error = pipe_words::missing(scanner, message);
         return Err(match nearest(name, FUNCTIONS) {
             Some(known) => error.suggest(known),
             None => error,
         });
     }
     if !pipe_words::take(scanner, "(") {
-        let message = format!("expected parentheses after {name}, as in {}", usage(name));
+        let message = wording::pipe::parentheses_missing(name, usage(name));
         return Err(SearchLangError::new(start..scanner.at(), message).suggest(usage(name)));
     }
     let function = arguments(scanner, name)?;
@@ -55,12 +52,12 @@ fn column(scanner: &mut Scanner<'_>) -> Result<StatColumn, SearchLangError> {
 
 fn group(scanner: &mut Scanner<'_>, has_step: &mut bool, zone: Zone) -> Result<StatGroup, SearchLangError> {
     if !scanner.peek().is_some_and(|next| next.is_ascii_digit()) {
-        let what = "expected field names and at most one interval, as in by service, 1m";
+        let what = wording::pipe::groups_missing();
         return pipe_words::name(scanner, what).map(StatGroup::Field);
     }
     let span = pipe_words::span_of_next(scanner);
     if std::mem::replace(has_step, true) {
-        return Err(SearchLangError::new(span, "cannot group by more than one interval"));
+        return Err(SearchLangError::new(span, wording::pipe::several_intervals()));
     }
     match parse_duration(scanner.rest().get(..span.len()).unwrap_or_default())
         .ok()
@@ -70,6 +67,6 @@ fn group(scanner: &mut Scanner<'_>, has_step: &mut bool, zone: Zone) -> Result<S
             scanner.advance(span.len());
             Ok(StatGroup::TimeBucket(TimeStep { width: step, zone }))
         }
-        None => Err(SearchLangError::new(span, "expected an interval such as 1m, 30s or 1h30m").suggest("1m")),
+        None => Err(SearchLangError::new(span, wording::pipe::invalid_interval()).suggest("1m")),
     }
 }

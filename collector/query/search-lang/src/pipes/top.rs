@@ -6,12 +6,10 @@ use crate::pipe_words;
 use crate::scanner::Scanner;
 use model::Pipe;
 
-const WHAT: &str = "expected a number and a field, as in | top 10 by user";
-
 pub(super) fn top(scanner: &mut Scanner<'_>) -> Result<Pipe, SearchLangError> {
-    let Some(count) = pipe_words::count(scanner, TOP_VALUES_MAX, WHAT)? else {
-        return Err(pipe_words::missing(scanner, WHAT));
+    let Some(count) = pipe_words::count(scanner, TOP_VALUES_MAX, wording::pipe::number_and_field_missing())? else {
+        return Err(pipe_words::missing(scanner, wording::pipe::number_and_field_missing()));
     };
     pipe_words::take_keyword(scanner, "by");
-    Ok(Pipe::Top { count, field: pipe_words::name(scanner, WHAT)? })
+    Ok(Pipe::Top { count, field: pipe_words::name(scanner, wording::pipe::number_and_field_missing())? })
 }

@@ -148,7 +148,7 @@ fn what_is_not_in_the_language_is_said_so() {
 
 #[test]
 fn pipes_in_a_search_are_sent_to_the_query() {
-    let message = "`outrigger query` or /api/v1/logs/query";
+    let message = "pipes are not supported here";
     check("error «| stats» count()", message, None);
     check("«|top» 5 by user", message, None);
     check("(a «|  where» b)", message, None);
@@ -163,10 +163,7 @@ fn a_query_has_limits() {
     let deep = |depth: usize| format!("{}a{}", "(".repeat(depth), ")".repeat(depth));
     assert!(crate::parse(&deep(64), NOW).is_ok());
     let too_deep = crate::parse(&deep(65), NOW).expect_err("65 deep");
-    assert_eq!(
-        (too_deep.span, too_deep.message.as_str()),
-        (64..65, "parentheses can be nested at most 64 levels deep")
-    );
+    assert_eq!((too_deep.span, &*too_deep.message), (64..65, "parentheses can be nested at most 64 levels deep"));
     assert!(crate::parse(&"a ".repeat(1024), NOW).is_ok());
     let too_many = crate::parse(&"a ".repeat(1025), NOW).expect_err("1025 words");
     assert_eq!((too_many.span.clone(), too_many.class()), (2048..2049, ErrorClass::Invalid));

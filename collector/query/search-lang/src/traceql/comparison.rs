@@ -151,8 +151,7 @@ fn on_field(
         (Operator::Matches | Operator::MatchesNot, Token::Text(_), _) => {
             // Checked alone, so that it cannot close the group that anchors it.
             let slashed = SlashedRegex { text: text.into(), span: span.clone(), bared: Vec::new() };
-            regex::check(&slashed, cost)
-                .map_err(|error| invalid(error.message.trim_end_matches("; quote it to search for the text")))?;
+            regex::check(&slashed, cost).map_err(|error| invalid(&error.message))?;
             let regex =
                 Filter::Regex { target: TextTarget::Field(field.clone()), regex: format!("^(?s:{text})$").into() };
             match names_in(text) {

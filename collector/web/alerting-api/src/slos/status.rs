@@ -14,10 +14,10 @@ use promql::{Engine, PromqlError, Settings, Steps};
 use rules::{AlertState, ErrorBudget, FAST_BURN_ALERT, RequestHistory, RuleView, SLO_PERIOD, SLOW_BURN_ALERT, Slo};
 use service::ApiError;
 use service::json::Time;
+use wording::Wording;
 
 const MINUTE_MS: i64 = 60_000;
 const DAY_MS: i64 = 86_400_000;
-const REPLAYING: &str = "the newest samples are still being replayed after a restart, and may be missing";
 
 /// Reads the span metrics of one tenant at one moment.
 struct Reader<'a> {
@@ -27,7 +27,7 @@ struct Reader<'a> {
     engine: Engine<'a>,
     now_ms: i64,
     /// Why the metrics may be incomplete.
-    gap: Option<String>,
+    gap: Option<Wording>,
 }
 
 /// Returns the SLOs that the request selects, the worst first, and the problems to show with them.
@@ -36,7 +36,7 @@ pub(super) fn list(
     book: &RuleRegistry,
     tenant: &TenantName,
     service: Option<&str>,
-) -> (Vec<SloStatus>, Vec<String>) {
+) -> (Vec<SloStatus>, Vec<Wording>) {
     let slos = book.slos.for_tenant(tenant);
     let mut problems = Vec::new();
     let mut selected: Vec<_> = slos.configured.into_iter().map(|slo| (slo, None)).collect();
@@ -44,10 +44,10 @@ pub(super) fn list(
         Ok(all) => selected.extend(all.into_iter().map(|saved| {
             (saved.slo, Some(RuleOrigin { by: saved.by.into(), at: Time::from_unix_ms(saved.saved_ms) }))
         })),
-        Err(error) => problems.push(error.into_parts().1),
+        Err(error) => problems.push(error.into_wording()),
     }
     // The thread that evaluates the saved SLOs rests while the file of saved rules is damaged.
-    problems.extend(book.saved.for_tenant(tenant).err().map(|error| error.into_parts().1));
+    problems.extend(book.saved.for_tenant(tenant).err().map(ApiError::into_wording));
     selected.retain(|(slo, _)| is_selected(ctx, slo, service));
     let mut statuses: Vec<SloStatus> = with_reader(ctx, book, tenant, |reader| {
         problems.extend(reader.gap.clone());
@@ -89,7 +89,8 @@ fn with_reader<T>(
     work: impl FnOnce(&Reader<'_>) -> T,
 ) -> T {
     let metrics = &ctx.state.metrics;
-    let gap = if metrics.ingest.is_replaying() { Some(REPLAYING.to_owned()) } else { ctx.lacks().text() };
+    let gap =
+        if metrics.ingest.is_replaying() { Some(wording::storage::samples_replaying()) } else { ctx.lacks().wording() };
     let series = metrics.history.snapshot(ctx.tenant.unwrap_or(TenantId::UNKNOWN));
     let limits = ctx.guard.for_series();
     let settings = Settings::default();

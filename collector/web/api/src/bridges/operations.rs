@@ -76,7 +76,8 @@ pub(crate) fn declare(routes: &mut Routes) {
         Operation::get(&format!("{subscription}/consumers"), "Who has pulled from a subscription in the last hour")
             .named("bridges", "list_queue_consumers"),
         Operation::post(&format!("{subscription}/purge"), "Drops all unsettled messages of a subscription")
-            .named("bridges", "purge_queue_subscription"),
+            .named("bridges", "purge_queue_subscription")
+            .query_parameter("depth_max", "Drop nothing if the subscription has more messages than this."),
         Operation::get(&dead_letters, "A page of the dead letters of a subscription")
             .named("bridges", "list_dead_letters")
             .query_parameter("from", "The first sequence.")

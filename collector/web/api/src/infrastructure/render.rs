@@ -84,10 +84,12 @@ fn usage(usage: Usage) -> ResourceUsage {
 }
 
 fn problem(problem: &infrastructure::Problem) -> Problem {
+    let wording = problem.facts.title();
     Problem {
         kind: problem.facts.kind.name().to_owned(),
         severity: if problem.facts.is_critical() { "critical" } else { "warning" }.to_owned(),
-        title: problem.facts.title(),
+        title: wording.to_string(),
+        wording,
         since: Time::new(problem.since),
         facts: facts(&problem.facts),
     }

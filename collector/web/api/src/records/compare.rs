@@ -156,7 +156,7 @@ fn selection(ctx: &QueryContext<'_>, params: &CompareParams, present: Present) -
     let start = parse_bound(present, "selected_start", params.selected_start.as_deref())?;
     let end = parse_bound(present, "selected_end", params.selected_end.as_deref())?;
     if start.zip(end).is_some_and(|(start, end)| end <= start) {
-        return Err(ApiError::parameter("selected_end", "selected_end must be after selected_start"));
+        return Err(ApiError::parameter("selected_end", wording::query::selection_ends_before_start()));
     }
     for (time, comparison) in [(start, Comparison::GreaterOrEqual), (end, Comparison::Less)] {
         conditions.extend(time.map(|time| Filter::Compare {
@@ -167,18 +167,11 @@ fn selection(ctx: &QueryContext<'_>, params: &CompareParams, present: Present) -
     }
     match (flag("slowest", params.slowest.as_deref())?, conditions.is_empty()) {
         (false, false) => Ok(Some(Filter::And(conditions))),
-        (false, true) => Err(ApiError::parameter(
-            "selected",
-            "nothing is selected; specify a query, a start or an end for the selection",
-        )),
-        (true, _) if present.signal == Signal::Logs => Err(ApiError::parameter(
-            "slowest",
-            "log records have no duration; select them with a query such as took>500",
-        )),
-        (true, false) => Err(ApiError::parameter(
-            "slowest",
-            "slowest cannot be combined with another selection; put conditions in q",
-        )),
+        (false, true) => Err(ApiError::parameter("selected", wording::query::nothing_selected())),
+        (true, _) if present.signal == Signal::Logs => {
+            Err(ApiError::parameter("slowest", wording::query::logs_have_no_duration()))
+        }
+        (true, false) => Err(ApiError::parameter("slowest", wording::query::slowest_with_selection())),
         (true, true) => Ok(None),
     }
 }

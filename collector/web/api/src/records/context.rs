@@ -90,10 +90,7 @@ fn around(ctx: &QueryContext<'_>, params: ContextParams) -> Result<BufferedRespo
     let is_full = response.after.len() == request.after;
     let lacks = if is_full { ctx.lacks().near(response.after.iter().chain(&response.record)) } else { ctx.lacks() };
     if response.record.is_none() && response.cut_short.is_none() {
-        return Err(ApiError::new(
-            ErrorClass::NotFound,
-            lacks.after("there is no record with this id; it may have expired or been deleted"),
-        ));
+        return Err(ApiError::new(ErrorClass::NotFound, lacks.after(wording::query::record_not_found())));
     }
     ctx.json(&Context {
         after: response.after.iter().map(render::record).collect(),

@@ -385,7 +385,7 @@ impl Export {
             (Format::Csv(_), None) => String::new(),
             (Format::Csv(_), Some(reason)) => {
                 let next = next.map(|next| format!("; continue with cursor={next}")).unwrap_or_default();
-                self.lacks.after(format!("# cut short: {reason}")) + &next + "\r\n"
+                self.lacks.after(format!("# cut short: {reason}")).to_string() + &next + "\r\n"
             }
         };
         if !end.is_empty() {

@@ -11,6 +11,7 @@ use service::ApiError;
 use service::tenant_file::{self, Entry, ReadError, TenantEntries, TenantFile, put_text};
 use std::path::Path;
 use std::sync::Arc;
+use wording::Wording;
 
 /// The path of the web UI.
 const PAGE: &str = "/ui/";
@@ -20,11 +21,11 @@ const PAGE: &str = "/ui/";
 pub(crate) struct ViewName(Box<str>);
 
 impl ViewName {
-    pub(crate) fn parse(text: &str) -> Result<ViewName, ViewError> {
+    pub(crate) fn parse(text: &str) -> Result<ViewName, Wording> {
         let name = text.trim();
         let is_good =
             !name.is_empty() && name.chars().count() <= VIEW_NAME_CHARS_MAX && !name.contains(char::is_control);
-        if is_good { Ok(ViewName(name.into())) } else { Err(ViewError::Name) }
+        if is_good { Ok(ViewName(name.into())) } else { Err(wording::view::invalid_name(VIEW_NAME_CHARS_MAX)) }
     }
 
     pub(crate) fn as_str(&self) -> &str {
@@ -38,7 +39,7 @@ impl ViewName {
 pub(crate) struct ViewPath(Box<str>);
 
 impl ViewPath {
-    pub(crate) fn parse(text: &str) -> Result<ViewPath, ViewError> {
+    pub(crate) fn parse(text: &str) -> Result<ViewPath, Wording> {
         let (path, parameters) = text.split_once('?').unwrap_or((text, ""));
         let is_good = text.len() <= VIEW_PATH_BYTES_MAX
             && path.len() > PAGE.len()
@@ -46,7 +47,7 @@ impl ViewPath {
             && !path.contains("//")
             && path.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'/' | b'-' | b'_'))
             && parameters.bytes().all(is_query_byte);
-        if is_good { Ok(ViewPath(text.into())) } else { Err(ViewError::Path) }
+        if is_good { Ok(ViewPath(text.into())) } else { Err(wording::view::invalid_path(PAGE, VIEW_PATH_BYTES_MAX)) }
     }
 
     pub(crate) fn as_str(&self) -> &str {
@@ -91,18 +92,6 @@ impl Entry for View {
     }
 }
 
-/// Why a name or an address is refused.
-#[derive(Debug, Clone, thiserror::Error)]
-pub(crate) enum ViewError {
-    #[error("a name must have 1 to {VIEW_NAME_CHARS_MAX} characters and no control characters")]
-    Name,
-    #[error(
-        "a view must be a web UI path that begins with {PAGE}, as in /ui/logs?q=level:error&since=1h, \
-         percent-encoded and at most {VIEW_PATH_BYTES_MAX} bytes long"
-    )]
-    Path,
-}
-
 /// The saved views of a data directory.
 pub struct ViewStore(Arc<TenantFile<View>>);
 
@@ -133,12 +122,11 @@ impl ViewStore {
             replaced.map_or(Ok(()), |name| remove(views, name))?;
             let Err(location) = views.binary_search_by(|other| other.name.cmp(&view.name)) else {
                 let name = view.name.as_str();
-                let message =
-                    format!("a view named {name:?} already exists; choose another name, or replace that view");
+                let message = wording::view::exists(name);
                 return Err(ApiError::new(ErrorClass::Invalid, message));
             };
             if views.len() >= VIEWS_PER_TENANT_MAX {
-                let message = format!("a tenant can have at most {VIEWS_PER_TENANT_MAX} saved views; delete one first");
+                let message = wording::view::too_many(VIEWS_PER_TENANT_MAX);
                 return Err(ApiError::new(ErrorClass::TooLarge, message));
             }
             views.insert(location, view.clone());
@@ -154,7 +142,7 @@ impl ViewStore {
 
 fn remove(views: &mut Vec<View>, name: &ViewName) -> Result<(), ApiError> {
     let location = views.iter().position(|view| view.name == *name).ok_or_else(|| {
-        let message = format!("there is no view named {:?}; it may have been renamed or deleted", name.as_str());
+        let message = wording::view::not_found(name.as_str());
         ApiError::new(ErrorClass::NotFound, message)
     })?;
     views.remove(location);

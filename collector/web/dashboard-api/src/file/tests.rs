@@ -36,7 +36,7 @@ pub(crate) fn checkout() -> Dashboard {
 }
 
 fn problems(text: &str) -> Vec<String> {
-    Dashboard::from_yaml("a.yaml", text).unwrap_err().problems
+    Wording::in_english(&Dashboard::from_yaml("a.yaml", text).unwrap_err().problems)
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use model::{
     AmountKind, Comparison, ENVIRONMENT_KEYS, Environment, Field, Filter, Level, Literal, Signal, Term, TextTarget,
 };
+use wording::Wording;
 
 /// A test of one value.
 pub(super) enum Test {
@@ -84,9 +85,9 @@ pub(super) fn environment_filter(Environment(name): &Environment) -> Filter {
 }
 
 /// The reason why a condition is not translated.
-pub(super) fn unsupported(filter: &Filter, signal: Signal) -> String {
+pub(super) fn unsupported(filter: &Filter, signal: Signal) -> Wording {
     let text = search_lang::render(filter, signal).unwrap_or_default();
-    format!("{} cannot express the condition `{text}`", language_name(signal))
+    wording::grafana::unsupported_condition(language_name(signal), text)
 }
 
 pub(super) fn language_name(signal: Signal) -> &'static str {

@@ -5,11 +5,7 @@ use super::measure::{Measure, Period, Translation};
 use crate::dashboard::{Panel, PanelKind};
 use logql::{DETECTED_LEVEL, SERVICE_NAME, UNKNOWN_LEVEL, sanitized};
 use model::{Field, Filter, Pipe, RecordField, Signal, StatFunction, UNNAMED_SERVICE};
-
-const LINE_ONLY: &str = "words are searched in the line, and not in its attributes";
-const JSON_ONLY: &str =
-    "fields of the body are read only from JSON lines, and an attribute of the same name hides them";
-const NUMBERS_ONLY: &str = "values with a unit, such as 12ms, are left out";
+use wording::Wording;
 
 /// Collects what the parts of a query need.
 #[derive(Default)]
@@ -23,14 +19,14 @@ struct Translator {
 }
 
 /// Translates a panel, or says why that is impossible.
-pub(super) fn translate(panel: &Panel, filter: &Filter, pipes: &[Pipe]) -> Result<Translation, String> {
+pub(super) fn translate(panel: &Panel, filter: &Filter, pipes: &[Pipe]) -> Result<Translation, Wording> {
     let mut notes = Vec::new();
     let measure = match panel.kind {
         PanelKind::Records => None,
         PanelKind::Volume => Some(Measure::volume(Field::Level)),
         PanelKind::Chart | PanelKind::Table => Some(Measure::from_pipes(panel, pipes, Signal::Logs, &mut notes)?),
         PanelKind::Patterns | PanelKind::Heatmap | PanelKind::Traces => {
-            return Err("Grafana has no panel for the patterns of logs".to_owned());
+            return Err(wording::grafana::no_pattern_panel());
         }
     };
     let mut translator = Translator::default();
@@ -38,15 +34,15 @@ pub(super) fn translate(panel: &Panel, filter: &Filter, pipes: &[Pipe]) -> Resul
         Some(measure) => translator.metric_query(measure, filter)?,
         None => translator.log_query(filter)?,
     };
-    notes.extend(translator.has_free_text.then(|| LINE_ONLY.to_owned()));
-    notes.extend(translator.reads_body.then(|| JSON_ONLY.to_owned()));
-    notes.extend(translator.unwraps.then(|| NUMBERS_ONLY.to_owned()));
+    notes.extend(translator.has_free_text.then(wording::grafana::line_only));
+    notes.extend(translator.reads_body.then(wording::grafana::json_only));
+    notes.extend(translator.unwraps.then(wording::grafana::numbers_only));
     let period = measure.map_or(Period::Automatic, |measure| measure.period);
     Ok(Translation { query, period, unit: "short", notes })
 }
 
 impl Translator {
-    fn metric_query(&mut self, measure: &Measure, filter: &Filter) -> Result<String, String> {
+    fn metric_query(&mut self, measure: &Measure, filter: &Filter) -> Result<String, Wording> {
         let labels = measure.groups.iter().map(|field| self.required_label(field)).collect::<Result<Vec<_>, _>>()?;
         let by = format!("by ({})", labels.join(", "));
         let (function, field) = match &measure.function {
@@ -58,7 +54,7 @@ impl Translator {
             StatFunction::Max(field) => ("max_over_time(".to_owned(), Some(field)),
             StatFunction::Quantile { share, field } => (format!("quantile_over_time({share}, "), Some(field)),
             other @ (StatFunction::Count(Some(_)) | StatFunction::CountDistinct(_)) => {
-                return Err(format!("LogQL cannot express `{}`", other.name()));
+                return Err(wording::grafana::unsupported_function("LogQL", other.name()));
             }
         };
         let unwrapped = field.map(|field| self.required_label(field)).transpose()?;
@@ -77,7 +73,7 @@ impl Translator {
 
     /// The selector, then the line filters, and then the filters of labels. Those that read no body come before the parser,
     /// or a field of the body would stand in for a missing attribute.
-    fn log_query(&mut self, filter: &Filter) -> Result<String, String> {
+    fn log_query(&mut self, filter: &Filter) -> Result<String, Wording> {
         let mut service = None;
         let mut line_filters = String::new();
         let mut label_filters = String::new();
@@ -154,8 +150,8 @@ impl Translator {
         }
     }
 
-    fn required_label(&mut self, field: &Field) -> Result<String, String> {
-        self.label(field).ok_or_else(|| format!("LogQL has no label for `{}`", field.column_name()))
+    fn required_label(&mut self, field: &Field) -> Result<String, Wording> {
+        self.label(field).ok_or_else(|| wording::grafana::no_label(field.column_name()))
     }
 
     fn label(&mut self, field: &Field) -> Option<String> {

@@ -4,6 +4,7 @@ use super::conditions::language_name;
 use crate::dashboard::{Panel, PanelKind};
 use model::{Field, Pipe, Signal, StatFunction, StatGroup};
 use std::time::Duration;
+use wording::Wording;
 
 /// A search in the language of a data source.
 pub(super) struct Translation {
@@ -12,7 +13,7 @@ pub(super) struct Translation {
     /// The name of the unit in Grafana.
     pub(super) unit: &'static str,
     /// How its result may differ.
-    pub(super) notes: Vec<String>,
+    pub(super) notes: Vec<Wording>,
 }
 
 /// The time that one value is about.
@@ -44,8 +45,8 @@ impl Measure {
         panel: &Panel,
         pipes: &[Pipe],
         signal: Signal,
-        notes: &mut Vec<String>,
-    ) -> Result<Measure, String> {
+        notes: &mut Vec<Wording>,
+    ) -> Result<Measure, Wording> {
         let (columns, groups, rest) = match pipes {
             [Pipe::Top { count, field }] => {
                 return Ok(Measure {
@@ -60,7 +61,7 @@ impl Measure {
         let drawn = columns.iter().find(|column| panel.columns.first() == Some(&column.column().column_name()));
         let column = drawn.or(columns.first()).ok_or_else(|| unsupported_pipes(signal))?;
         if columns.len() > 1 && (panel.kind == PanelKind::Table || drawn.is_none()) {
-            notes.push(format!("of the functions, only `{}` is shown", column.function.name()));
+            notes.push(wording::grafana::one_function_only(column.function.name()));
         }
         let mut measure =
             Measure { function: column.function.clone(), groups: Vec::new(), period: Period::WholeRange, top: None };
@@ -85,7 +86,7 @@ impl Measure {
 }
 
 /// The reason why the pipes of a search are not translated.
-fn unsupported_pipes(signal: Signal) -> String {
+fn unsupported_pipes(signal: Signal) -> Wording {
     let language = language_name(signal);
-    format!("only `where`, then one `stats` or `top`, and then `sort` and `limit` can be translated to {language}")
+    wording::grafana::unsupported_pipes(language)
 }

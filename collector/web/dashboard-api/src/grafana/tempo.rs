@@ -4,12 +4,10 @@ use super::conditions::{Test, conjuncts, containing, operator, quoted, simple_te
 use super::measure::{Measure, Period, Translation};
 use crate::dashboard::{Panel, PanelKind, TraceOrder};
 use model::{Field, Filter, Literal, Pipe, RecordField, Signal, StatFunction};
+use wording::Wording;
 
 const DURATION: Field = Field::Record(RecordField::Duration);
 const STATUS: Field = Field::Record(RecordField::Status);
-const SENT_STATUS: &str =
-    "`status` is the status that a span was sent with, without the failures that Outrigger derives";
-const NEWEST_ONLY: &str = "the newest traces are listed, because TraceQL cannot sort by duration";
 
 /// Collects what the parts of a query need.
 #[derive(Default)]
@@ -18,7 +16,7 @@ struct Translator {
 }
 
 /// Translates a panel, or says why that is impossible.
-pub(super) fn translate(panel: &Panel, filter: &Filter, pipes: &[Pipe]) -> Result<Translation, String> {
+pub(super) fn translate(panel: &Panel, filter: &Filter, pipes: &[Pipe]) -> Result<Translation, Wording> {
     let mut notes = Vec::new();
     let mut translator = Translator::default();
     let selector = translator.selector(filter)?;
@@ -35,14 +33,14 @@ pub(super) fn translate(panel: &Panel, filter: &Filter, pipes: &[Pipe]) -> Resul
         None if panel.kind == PanelKind::Heatmap => (format!("{selector} | histogram_over_time(duration)"), "s"),
         None => (selector, "short"),
     };
-    notes.extend(translator.reads_status.then(|| SENT_STATUS.to_owned()));
-    notes.extend((panel.order == Some(TraceOrder::Slowest)).then(|| NEWEST_ONLY.to_owned()));
+    notes.extend(translator.reads_status.then(wording::grafana::sent_status));
+    notes.extend((panel.order == Some(TraceOrder::Slowest)).then(wording::grafana::newest_traces_only));
     let period = measure.map_or(Period::Automatic, |measure| measure.period);
     Ok(Translation { query, period, unit, notes })
 }
 
 impl Translator {
-    fn selector(&mut self, filter: &Filter) -> Result<String, String> {
+    fn selector(&mut self, filter: &Filter) -> Result<String, Wording> {
         let mut tests = Vec::new();
         for condition in conjuncts(filter) {
             tests.push(self.test(condition).ok_or_else(|| unsupported(condition, Signal::Spans))?);
@@ -51,7 +49,7 @@ impl Translator {
     }
 
     /// The stages after the selector, and the unit of their values.
-    fn aggregate(&mut self, measure: &Measure) -> Result<(String, &'static str), String> {
+    fn aggregate(&mut self, measure: &Measure) -> Result<(String, &'static str), Wording> {
         let (function, field, share) = match &measure.function {
             StatFunction::Count(None) => ("count_over_time", None, None),
             StatFunction::Rate => ("rate", None, None),
@@ -61,7 +59,7 @@ impl Translator {
             StatFunction::Max(field) => ("max_over_time", Some(field), None),
             StatFunction::Quantile { share, field } => ("quantile_over_time", Some(field), Some(share)),
             other @ (StatFunction::Count(Some(_)) | StatFunction::CountDistinct(_)) => {
-                return Err(format!("TraceQL cannot express `{}`", other.name()));
+                return Err(wording::grafana::unsupported_function("TraceQL", other.name()));
             }
         };
         let mut arguments = Vec::from_iter(field.map(|field| self.required_name(field)).transpose()?);
@@ -117,8 +115,8 @@ impl Translator {
         }
     }
 
-    fn required_name(&mut self, field: &Field) -> Result<String, String> {
-        self.name(field).ok_or_else(|| format!("TraceQL has no field for `{}`", field.column_name()))
+    fn required_name(&mut self, field: &Field) -> Result<String, Wording> {
+        self.name(field).ok_or_else(|| wording::grafana::no_field(field.column_name()))
     }
 
     fn name(&mut self, field: &Field) -> Option<String> {

@@ -14,7 +14,8 @@ fn check(language: &str, kind: &str, query: &str, want: &str) {
     let (model, notes) = exported(&dashboard);
     let panel = &model["panels"][0];
     if panel["type"] == "text" {
-        assert_eq!(notes, [PanelNote { panel: "a".to_owned(), is_translated: false, message: want.to_owned() }]);
+        let [PanelNote { panel, is_translated: false, message, .. }] = &notes[..] else { panic!("{notes:?}") };
+        assert_eq!([panel, message], ["a", want]);
         return;
     }
     let target = &panel["targets"][0];
@@ -106,7 +107,7 @@ fn differences_have_notes_and_long_ranges_get_wider_buckets() {
     let want = [
         "of the functions, only `p50(took)` is shown",
         "values with a unit, such as 12ms, are left out",
-        LAST_VALUES_ONLY,
+        &wording::grafana::last_values_only(),
     ];
     assert_eq!(messages, want);
 }

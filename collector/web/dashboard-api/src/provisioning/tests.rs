@@ -5,7 +5,7 @@ use std::fs;
 fn state(folder: &DashboardFolder) -> (Vec<String>, Vec<String>) {
     let Provisioned { dashboards, problems } = folder.provisioned();
     let lines = dashboards.values().map(|(file, dashboard)| format!("{file} {} {}", dashboard.name, dashboard.since));
-    (lines.collect(), problems)
+    (lines.collect(), Wording::in_english(&problems))
 }
 
 #[test]

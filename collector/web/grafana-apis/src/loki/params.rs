@@ -22,7 +22,7 @@ pub(super) struct Request {
     pub(super) is_categorized: bool,
 }
 
-pub(super) fn invalid(message: impl Into<String>) -> ApiError {
+pub(super) fn invalid(message: impl Into<wording::Wording>) -> ApiError {
     ApiError::new(ErrorClass::Invalid, message)
 }
 

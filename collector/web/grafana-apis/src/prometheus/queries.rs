@@ -78,9 +78,6 @@ pub(super) fn read(
     Ok((query, settings))
 }
 
-/// The warning that answers carry for a few seconds after a start.
-const REPLAYING: &str = "the newest samples are still being replayed after a restart, and may be missing";
-
 /// Reads a query, evaluates it, and writes its response.
 fn answered(
     ctx: &QueryContext<'_>,
@@ -96,7 +93,7 @@ fn answered(
         Ok(evaluate(&Engine { source, watch: &limits, workers: &limits, settings: &settings }, &query)?)
     })?;
     if state.metrics.ingest.is_replaying() {
-        response.warnings.push(REPLAYING.to_owned());
+        response.warnings.push(wording::storage::samples_replaying().into());
     }
     response.warnings.extend(ctx.lacks().text());
     let is_empty = match &response.value {

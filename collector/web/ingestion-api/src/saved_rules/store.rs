@@ -6,7 +6,9 @@
 //!
 //! See [`TenantFile`] for durability and damage. Start at [`IngestionRuleStore::save`].
 
-use crate::limits::{SAVED_INGESTION_RULES_BYTES_MAX, SAVED_INGESTION_RULES_MAX, SAVED_RULE_SET_BYTES_MAX};
+use crate::limits::{
+    SAVED_INGESTION_RULES_BYTES_MAX, SAVED_INGESTION_RULES_MAX, SAVED_REGEX_BYTES_MAX, SAVED_RULE_SET_BYTES_MAX,
+};
 use crate::preview::invalid_rules;
 use basics::{ByteReader, Disk, ErrorClass, StateFormat, StateLayout, TenantName, Timestamp, ignore_error};
 use ingest_rules::{ActiveRules, Rule, parse_rules};
@@ -32,6 +34,9 @@ pub(super) struct RuleSet {
     pub(super) rules: String,
     pub(super) by: String,
     pub(super) saved_ms: i64,
+    /// The estimated memory of its regular expressions.
+    #[serde(default)]
+    regex_bytes: usize,
 }
 
 /// The saved ingestion rules of a data directory.
@@ -45,23 +50,34 @@ pub struct IngestionRuleStore {
 impl RuleSet {
     /// Validates a text of rules for a tenant.
     pub(super) fn new(rules: String, tenant: &TenantName, by: String, now: Timestamp) -> Result<RuleSet, ApiError> {
+        if *tenant == TenantName::self_tenant() {
+            return Err(ApiError::new(ErrorClass::Forbidden, wording::ingestion::saved_rule_for_own_telemetry()));
+        }
         if rules.len() > SAVED_RULE_SET_BYTES_MAX {
-            let message = format!("at most {SAVED_RULE_SET_BYTES_MAX} bytes of rules can be saved at once; split them");
+            let message = wording::ingestion::saved_rules_too_large(SAVED_RULE_SET_BYTES_MAX);
             return Err(ApiError::new(ErrorClass::TooLarge, message));
         }
-        let compiled = parse_rules(&rules, &|_| true).map_err(|errors| invalid_rules(&errors))?;
+        let regex_bytes = Cell::new(0);
+        let admit = |bytes: usize| {
+            regex_bytes.update(|total| total + bytes);
+            regex_bytes.get() <= SAVED_REGEX_BYTES_MAX
+        };
+        let compiled = parse_rules(&rules, &admit);
+        let regex_bytes = regex_bytes.get();
+        require_regex_memory(regex_bytes)?;
+        let compiled = compiled.map_err(|errors| invalid_rules(&errors))?;
         if let Some(other) = compiled.iter().flat_map(|rule| &rule.tenants).find(|named| *named != tenant) {
-            let message = format!("a saved rule applies only to the tenant {tenant}; remove {other} from `tenants`");
+            let message = wording::ingestion::saved_rule_for_other_tenant(tenant, other);
             return Err(ApiError::parameter("rules", message));
         }
         let mut names: Vec<String> = compiled.iter().map(|rule| rule.name.to_string()).collect();
         // A rule for both signals is compiled twice.
         names.dedup();
         if names.is_empty() {
-            return Err(ApiError::parameter("rules", "there is no rule to save"));
+            return Err(ApiError::parameter("rules", wording::ingestion::no_rule_to_save()));
         }
         let id = format!("{:016x}", service::clock::random_u64());
-        Ok(RuleSet { version: ENTRY_VERSION, id, names, rules, by, saved_ms: now.0 / 1_000_000 })
+        Ok(RuleSet { version: ENTRY_VERSION, id, names, rules, by, saved_ms: now.0 / 1_000_000, regex_bytes })
     }
 }
 
@@ -146,16 +162,15 @@ impl IngestionRuleStore {
             let saved_names = sets.iter().flat_map(|other| &other.names).map(String::as_str);
             let mut taken = in_file.iter().map(|rule| &*rule.name).chain(saved_names.clone());
             if let Some(name) = taken.find(|name| set.names.iter().any(|new| new == name)) {
-                let message = format!("a rule named {name:?} already exists; choose another name");
+                let message = wording::alerting::rule_exists(name);
                 return Err(ApiError::parameter("rules", message));
             }
             if saved_names.count() + set.names.len() > SAVED_INGESTION_RULES_MAX {
-                let message =
-                    format!("a tenant can have at most {SAVED_INGESTION_RULES_MAX} saved rules; remove one first");
+                let message = wording::alerting::too_many_rules(SAVED_INGESTION_RULES_MAX);
                 return Err(ApiError::new(ErrorClass::TooLarge, message));
             }
             sets.insert(position, set.clone());
-            Ok(())
+            require_regex_memory(sets.iter().map(|set| set.regex_bytes).sum())
         })?;
         self.activate();
         Ok(())
@@ -189,8 +204,15 @@ impl IngestionRuleStore {
     }
 }
 
+fn require_regex_memory(bytes: usize) -> Result<(), ApiError> {
+    if bytes <= SAVED_REGEX_BYTES_MAX {
+        return Ok(());
+    }
+    Err(ApiError::new(ErrorClass::TooLarge, wording::ingestion::saved_regexes_too_large(SAVED_REGEX_BYTES_MAX >> 20)))
+}
+
 fn find(sets: &[RuleSet], id: &str) -> Result<usize, ApiError> {
-    let message = "these rules were changed or deleted in the meantime; look at the saved rules again";
+    let message = wording::ingestion::saved_rules_changed();
     sets.iter().position(|set| set.id == id).ok_or_else(|| ApiError::new(ErrorClass::NotFound, message))
 }
 

@@ -182,13 +182,16 @@ test('a subscription shows its history, consumers and messages, and publish and 
   await page.locator('.unsettled pre', { hasText: 'content-type: text/csv' }).waitFor();
 
   const error = { message: 'this credential lacks the scope `queue`, or may not use it for this tenant' };
-  await page.route('**/purge', (route) => route.fulfill({ status: 403, json: { error } }), { times: 1 });
+  await page.route('**/purge?*', (route) => route.fulfill({ status: 403, json: { error } }), { times: 1 });
   await page.getByRole('button', { name: 'Purge' }).click();
   await page.getByRole('alertdialog', { name: '3 messages from mailer in mails' }).waitFor();
   await page.getByRole('button', { name: 'Purge permanently' }).click();
   await page.getByRole('alertdialog').getByText('scope `queue`').waitFor();
+  await post(`${mails}/messages/batch`, { messages: [{ data: 'late' }] });
+  await page.getByRole('button', { name: 'Purge permanently' }).dblclick();
+  await page.getByRole('alertdialog', { name: 'More messages have arrived, so nothing was dropped' }).waitFor();
   await page.getByRole('button', { name: 'Purge permanently' }).click();
-  await page.getByText('3 messages purged').waitFor();
+  await page.getByText('4 messages purged').waitFor();
   await page.getByText('No messages are waiting').waitFor();
 
   // The metrics are sampled every 15 seconds.

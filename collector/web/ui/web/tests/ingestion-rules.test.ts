@@ -124,6 +124,17 @@ test('a draft is saved after its share is confirmed, is edited and deleted, and 
   await save(pings.replace('query: ping', 'query: pong'), /It replaces pings\..*\(1 of /);
   expect(await accessibility(page)).toEqual([]);
 
+  await editor.fill(pings.replace('pings', 'others'));
+  await editor.press('Control+Enter');
+  await page.getByRole('button', { name: 'Save…' }).click();
+  await page.getByRole('button', { name: 'Save and apply' }).click();
+  await page.getByText('others is saved').waitFor();
+  expect(await saved()).toHaveLength(2);
+  await expect.poll(() => page.locator('.saved-rules').getByRole('button', { name: 'Delete' }).count()).toBe(2);
+  await page.locator('.saved-rules').getByRole('button', { name: 'Delete' }).last().click();
+  await page.getByRole('button', { name: 'Delete rule' }).click();
+  await page.locator('.saved-rules').getByText('others').first().waitFor({ state: 'detached' });
+
   await page.locator('.saved-rules').getByRole('button', { name: 'Delete' }).click();
   await page.getByRole('button', { name: 'Delete rule' }).click();
   await page.locator('.saved-rules').waitFor({ state: 'detached' });

@@ -2,7 +2,6 @@
 import { readFileSync } from 'node:fs';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { korean } from '../src/lib/error-messages';
 import { accessibility, launch, open, OTLP, WEB } from './browser';
 import { pairs, send, tell as tellShop } from './shop.mjs';
 
@@ -180,16 +179,16 @@ test('every query error is translated in the Korean UI', async () => {
   const shown = new Set<string>();
   const tell = async (path: string, q: string) => {
     const response = (await (await fetch(`${WEB}${path}?${new URLSearchParams({ q, limit: '1' })}`)).json()) as {
-      error?: { message: string; parameter?: string };
+      error?: { message: string; wording?: { ko: string }; parameter?: string };
     };
-    if (response.error?.parameter === 'q') shown.add(response.error.message);
+    if (response.error?.parameter === 'q') shown.add(response.error.wording?.ko ?? response.error.message);
   };
   for (const q of queries)
     await Promise.all(
       ['/api/v1/logs/search', '/api/v1/logs/query', '/api/v1/spans/search'].map((path) => tell(path, q)),
     );
   expect(shown.size).toBeGreaterThan(50);
-  expect([...shown].filter((message) => korean(message) === null)).toEqual([]);
+  expect([...shown].filter((message) => !/[가-힣]/.test(message))).toEqual([]);
   const { page, context } = await open(browser, '/ui/logs?q=a%20OR', { language: 'ko' });
   await page.getByText('OR 뒤에 조건이 없습니다').waitFor();
   await context.close();

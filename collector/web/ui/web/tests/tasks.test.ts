@@ -66,10 +66,10 @@ test('one tenant is slow: the finding names it, and one click shows the slow que
 test('a release leaks memory: one click says so, and leads to the failures and the instances', async () => {
   const { page, context, troubles } = await incidentOn(
     MEMORY_LEAK,
-    /^thumbs: out of memory in container thumbs \(\d restarts\)$/,
+    /^thumbs: out of memory: thumbs in thumbs-.* restarted \d times$/,
     /thumbs[^]*\d+ with no response/,
   );
-  await shown(page, '.finding h1').toMatch(/^thumbs: out of memory in container thumbs \(8 restarts\)/);
+  await shown(page, '.finding h1').toMatch(/^thumbs: out of memory: thumbs in thumbs-.* restarted 8 times/);
   await shown(page, '.facts').toContain('restarted 8 times');
   await page.locator('.related li', { hasText: '% errors in' }).getByRole('link').first().click();
   await shown(page, '.finding h1').toMatch(/^thumbs: .*% errors in .* since/);
@@ -101,7 +101,7 @@ test('the workload that runs out of memory comes first, and leads to its pod, it
   await shown(page, '.workloads tbody th').toBe('thumbs shop');
   expect(new URL(page.url()).searchParams.get('q')).toBe('thumb');
   await page.locator('.workloads tbody th a').click();
-  await shown(page, '.problems').toMatch(/^out of memory in container thumbs/);
+  await shown(page, '.problems').toMatch(/^out of memory: thumbs in thumbs-/);
   await shown(page, '.recent-events').toContain('Back-off restarting failed container');
   await shown(page, '.plots .legend').toMatch(/…-[^]*limit/);
   expect(await accessibility(page, TARGET_SIZE)).toEqual([]);

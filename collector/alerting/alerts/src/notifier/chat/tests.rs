@@ -165,7 +165,7 @@ fn an_incident_that_was_sent_again_is_listed_once_and_early() {
 
 #[test]
 fn a_korean_message_has_korean_words_and_local_times() {
-    let locale = crate::Locale { language: crate::Language::Korean, zone: model::Zone::parse("Asia/Seoul") };
+    let locale = crate::Locale { language: wording::Language::Korean, zone: model::Zone::parse("Asia/Seoul") };
     let body = ChatBody::Ready { format: ChatFormat::Jandi, chat_id: String::new(), locale };
     let mut alert = alert("cart");
     alert.fired_ms = Some(60_000);

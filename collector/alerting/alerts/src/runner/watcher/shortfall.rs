@@ -3,13 +3,13 @@
 //! Start at [`Shortfall::note_check`].
 
 use super::END_RESENT;
-use crate::locale::Language;
 use basics::Timestamp;
 use executor::CutShort;
 use findings::{FindingsResult, OPEN_INCIDENTS_MAX};
 use model::LabelSet;
 use rules::{Alert, AlertState};
 use std::time::Duration;
+use wording::Language;
 
 const ALERT_NAME: &str = "IncidentsMayBeMissed";
 /// The candidates of each detector after a look has run out of time or memory. New ones come before tracked ones.

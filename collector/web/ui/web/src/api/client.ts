@@ -3,6 +3,7 @@
 import { parseJson, readJson } from './json';
 import { noteMissing } from './missing';
 import { withPrefix } from './prefix';
+import { worded, type Wording } from './wording';
 import { computed, signal } from '@preact/signals';
 import type { components, paths } from './schema';
 
@@ -31,14 +32,28 @@ export function refuseSharedResults(): void {
 /** Set once the server refuses a request for want of a session; the frame then shows the sign-in. */
 export const wantsSignIn = signal(false);
 
+interface ErrorDetails {
+  code?: string;
+  wording?: Wording;
+  parameter?: string;
+  start?: number;
+  end?: number;
+  suggestion?: string;
+}
+
 /** An error response, with the position of the error in the query. */
 export class ApiError extends Error {
   constructor(
     readonly status: number,
     message: string,
-    readonly details: { code?: string; parameter?: string; start?: number; end?: number; suggestion?: string } = {},
+    readonly details: ErrorDetails = {},
   ) {
     super(message);
+  }
+
+  /** The message in the user's language, if the server has it in that. */
+  get text(): string {
+    return this.details.wording ? worded(this.details.wording) : this.message;
   }
 
   /** The server, or a proxy in front of it, did not respond. */
@@ -139,9 +154,10 @@ async function refusal(response: Response): Promise<ApiError> {
   try {
     const { error } = parseJson(text) as Schemas['Error'] | { error: string };
     if (typeof error === 'string') return ofPrometheus(response.status, error);
-    const { code, message, parameter, span, suggestion } = error;
+    const { code, message, wording, parameter, span, suggestion } = error;
     return new ApiError(response.status, message, {
       code,
+      ...(wording ? { wording } : {}),
       ...(parameter ? { parameter } : {}),
       ...(span ? { start: span.start ?? 0, end: span.end ?? 0 } : {}),
       ...(suggestion ? { suggestion } : {}),

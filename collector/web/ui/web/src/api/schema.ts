@@ -3685,6 +3685,11 @@ export interface components {
              * @default 0
              */
             open_incidents: number;
+            /**
+             * @description The same in each language.
+             * @default []
+             */
+            problem_wordings: components["schemas"]["Wording"][];
             /** @description Unreadable files of silences or saved rules, and rule files that differ between collectors, each with a remedy. */
             problems: string[];
             receivers: components["schemas"]["ReceiverHealth"][];
@@ -3956,6 +3961,11 @@ export interface components {
         DashboardList: {
             /** @description Sorted by name. */
             dashboards: components["schemas"]["DashboardSummary"][];
+            /**
+             * @description The same in each language.
+             * @default []
+             */
+            problem_wordings: components["schemas"]["Wording"][];
             /** @description Errors in provisioned files, and other reasons why a dashboard is missing or outdated. */
             problems: string[];
         };
@@ -4112,7 +4122,7 @@ export interface components {
             signal: string;
             /**
              * Format: uint64
-             * @description All stored records in the range.
+             * @description All stored records in the range. A sampled one that the rules select counts for all that it stands for.
              */
             stored: number;
         };
@@ -4159,6 +4169,8 @@ export interface components {
             span?: components["schemas"]["QuerySpan"];
             /** @description A suggested correction. */
             suggestion?: string;
+            /** @description The message in each language, if it has a translation. */
+            wording?: components["schemas"]["Wording"];
         };
         ExceptionCounts: {
             /** Format: uint */
@@ -4300,6 +4312,8 @@ export interface components {
              * @default null
              */
             problem: string | null;
+            /** @description The same in each language. */
+            problem_wording: components["schemas"]["Wording"] | null;
             range: components["schemas"]["Range"];
             /**
              * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
@@ -4440,6 +4454,8 @@ export interface components {
              * @description When the last affected span started; null while the fault continues.
              */
             until: string | null;
+            /** @description The finding in each language. An incident file does not store it, because it is made from the masked facts. */
+            wording?: components["schemas"]["FaultWording"];
         };
         FaultCaller: {
             name: string;
@@ -4507,6 +4523,12 @@ export interface components {
              */
             others: components["schemas"]["FaultFigures"];
             value: string;
+        };
+        FaultWording: {
+            /** @description The `title` without its service. */
+            headline: components["schemas"]["Wording"];
+            /** @description The spans that the fault is about, with all their names, such as `calls to redis`. */
+            work: components["schemas"]["Wording"];
         };
         /** @description A field as text; null where the record lacks it. */
         FieldChange: {
@@ -5006,6 +5028,11 @@ export interface components {
              * @description How many of them are open.
              */
             open: number;
+            /**
+             * @description The same in each language.
+             * @default []
+             */
+            problem_wordings: components["schemas"]["Wording"][];
             /** @description Unreadable files of incidents, each with a remedy. */
             problems: string[];
             /**
@@ -5190,6 +5217,8 @@ export interface components {
             };
             /** @description Why the file of ingestion rules cannot be loaded, while its earlier rules stay in effect. Requires the admin scope. */
             rules_error?: string;
+            /** @description The same in each language, as a list of errors. */
+            rules_error_wording?: components["schemas"]["Wording"];
             spans: components["schemas"]["SignalStorage"];
             /** @description Requires the admin scope. */
             wal?: components["schemas"]["WalState"];
@@ -5672,6 +5701,8 @@ export interface components {
              * @description The time of its last record; null while it continues.
              */
             until: string | null;
+            /** @description The finding as one line in each language, without its service. An incident file does not store it. */
+            wording?: components["schemas"]["Wording"];
         };
         NewRule: {
             /**
@@ -5852,6 +5883,16 @@ export interface components {
             message: string;
             /** @description The title of the panel. */
             panel: string;
+            /**
+             * @description The same in each language.
+             * @default {
+             *       "arguments": {},
+             *       "code": null,
+             *       "en": "",
+             *       "ko": ""
+             *     }
+             */
+            wording: components["schemas"]["Wording"];
         };
         /** @description A further PromQL query on a chart. */
         PanelOverlay: {
@@ -6033,6 +6074,16 @@ export interface components {
              *     `node_not_ready`, `node_pressure`: the pods on the node. Otherwise the share that is in use, from 0 to 1.
              */
             value: number;
+            /**
+             * @description The same in each language.
+             * @default {
+             *       "arguments": {},
+             *       "code": null,
+             *       "en": "",
+             *       "ko": ""
+             *     }
+             */
+            wording: components["schemas"]["Wording"];
         };
         /** @description Where a fault of the infrastructure is, and its figures. */
         ProblemFacts: {
@@ -6520,6 +6571,8 @@ export interface components {
             name: string;
             /** @description Why a step failed most recently. */
             problem: string | null;
+            /** @description The same in each language. */
+            problem_wording: components["schemas"]["Wording"] | null;
             /** @description `logs` or `spans`. */
             signal: string;
         };
@@ -6529,6 +6582,11 @@ export interface components {
             dropped_by: string | null;
             /** @description Its time, level, service and body, and each other field that changes. */
             fields: components["schemas"]["FieldChange"][];
+            /**
+             * @description The same in each language.
+             * @default []
+             */
+            problem_wordings: components["schemas"]["Wording"][];
             /** @description The rules that fail on it, each as its name, a colon and the reason. */
             problems: string[];
         };
@@ -6680,7 +6738,7 @@ export interface components {
         };
         /** @description The ingestion rules that a tenant has saved. */
         SavedIngestionRules: {
-            /** @description Whether the caller has the scope `admin`, which changes need. */
+            /** @description Whether the caller has the scope `admin`, which changes need, and the tenant is not `_self`. */
             may_change: boolean;
             /** @description In the order in which they run, after the rules of the file. */
             saved: components["schemas"]["SavedRuleSet"][];
@@ -7421,6 +7479,11 @@ export interface components {
         SloList: {
             /** @description Whether the caller has the scope `alerts`. */
             may_change: boolean;
+            /**
+             * @description The same in each language.
+             * @default []
+             */
+            problem_wordings: components["schemas"]["Wording"][];
             /** @description Why SLOs or requests may be missing. */
             problems: string[];
             /** @description The worst first: by state, and then by the remaining budget. */
@@ -8092,6 +8155,19 @@ export interface components {
             syncs: number;
             /** Format: uint64 */
             used_bytes: number;
+        };
+        /** @description A text in English and Korean. */
+        Wording: {
+            /** @description The parts that vary, in English. */
+            arguments: {
+                [key: string]: string;
+            };
+            /** @description Names the text, such as `search.unclosed_quote`; null for one that exists only in English. */
+            code: string | null;
+            en: string;
+            /** @description The items, if the code is `list`. */
+            items?: components["schemas"]["Wording"][];
+            ko: string;
         };
         Workload: {
             cluster: string;
@@ -12671,7 +12747,10 @@ export interface operations {
     };
     purge_queue_subscription: {
         parameters: {
-            query?: never;
+            query?: {
+                /** @description Drop nothing if the subscription has more messages than this. */
+                depth_max?: string;
+            };
             header?: never;
             path: {
                 bridge: string;

@@ -29,6 +29,7 @@ const text = texts({
     unit: 'Unit',
     query: 'Query',
     renamed: 'Receivers know an alert by its name. If it is firing, it ends and fires again under the new name.',
+    regrouped: 'If you change the groups or the environment of the query, a firing alert ends and starts again.',
     within: 'Window',
     pending: 'For at least',
     atOnce: 'fire at once',
@@ -58,6 +59,7 @@ const text = texts({
     unit: '단위',
     query: '쿼리',
     renamed: '수신처는 알림을 이름으로 구분합니다. 발생 중인 알림은 종료된 뒤 새 이름으로 다시 발생합니다.',
+    regrouped: '쿼리의 그룹이나 환경을 바꾸면 발생 중인 알림은 종료된 뒤 다시 발생합니다.',
     within: '집계 구간',
     pending: '최소 지속 시간',
     atOnce: '즉시 발생',
@@ -104,7 +106,12 @@ async function currentValues(
   const q = measure.isCount ? `${measure.q || '*'} | stats count()` : measure.q;
   const end = Date.now();
   const range = rangeParams({ start: end - minutes * 60_000, end });
-  const response = await get(`/api/v1/${measure.language}/query`, { q, ...range, limit: ALERTS_MAX }, signal, headers);
+  const path = `/api/v1/${measure.language}/query` as const;
+  const response = await get(path, { q, ...range, limit: ALERTS_MAX }, signal, headers).catch(async (error) => {
+    // An error must be about what the user typed, and not about the added pipe.
+    if (measure.isCount) await get(path, { q: measure.q, ...range, limit: 1 }, signal, headers);
+    throw error;
+  });
   const amounts = ('rows' in response ? (response.rows as unknown[][]) : []).flatMap(
     (row) => amountOf(row.at(-1)) ?? [],
   );
@@ -253,6 +260,7 @@ function RuleDialog({
             <input required maxLength={NAME_MAX} value={name} onInput={(event) => setName(event.currentTarget.value)} />
           </label>
           {saved && name.trim() !== title && <p class="whole">{text().renamed}</p>}
+          {saved && measures[0]?.q !== saved.rule.q && <p class="whole">{text().regrouped}</p>}
           {setQuery && (
             <label class="whole">
               {text().query}

@@ -2,7 +2,6 @@
 import { useRef, useState } from 'preact/hooks';
 import { ApiError } from '../api/client';
 import { texts } from '../frame/texts';
-import { translated } from '../lib/error-messages';
 
 const text = texts({
   en: { silent: 'The server did not respond, so the change may or may not have been made.' },
@@ -64,7 +63,7 @@ export function ChangeError({ error }: { error: ApiError | undefined }) {
   return (
     <span class="error-text" role="alert">
       {' '}
-      <b>{error.isSilence ? text().silent : translated(error.message)}</b>{' '}
+      <b>{error.isSilence ? text().silent : error.text}</b>{' '}
     </span>
   );
 }

@@ -4,7 +4,6 @@ import { missing } from '../api/missing';
 import { href } from '../frame/router';
 import { texts } from '../frame/texts';
 import { dateTime } from '../frame/time';
-import { translated } from '../lib/error-messages';
 
 const text = texts({
   en: {
@@ -51,7 +50,7 @@ const text = texts({
 export function ErrorNotice({ error, again }: { error: ApiError; again: () => void }) {
   return (
     <p class="remark" role="alert">
-      {error.isSilence ? text().silent : translated(error.message)}{' '}
+      {error.isSilence ? text().silent : error.text}{' '}
       <button class="act" type="button" onClick={again}>
         {text().again}
       </button>

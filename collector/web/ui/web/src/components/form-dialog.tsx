@@ -3,7 +3,6 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import type { ApiError } from '../api/client';
 import { texts } from '../frame/texts';
-import { translated } from '../lib/error-messages';
 import './create-alert.css';
 
 const text = texts({
@@ -40,7 +39,7 @@ export function FormDialog({ title, close, children }: FormDialogProps) {
 /** The error of a form's change, or of what the form has to load. */
 export function FormError({ error }: { error: ApiError | undefined }) {
   if (!error) return null;
-  const lines = error.isSilence ? [text().silent] : error.message.split('\n').map(translated);
+  const lines = error.isSilence ? [text().silent] : error.text.split('\n');
   return (
     <div class="whole" role="alert">
       {lines.map((line, index) => (

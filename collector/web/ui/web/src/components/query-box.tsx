@@ -5,7 +5,6 @@ import { placeOfByte, type ApiError } from '../api/client';
 import { useKeys } from '../frame/keys';
 import { texts } from '../frame/texts';
 import type { Complete, Editor } from '../lib/query-editor';
-import { translated } from '../lib/error-messages';
 
 const text = texts({
   en: { instead: 'Try:' },
@@ -134,7 +133,7 @@ export function QueryBox({
       </div>
       {queryError && (
         <p class="error-text" role="alert">
-          <b>{translated(queryError.message)}</b>
+          <b>{queryError.text}</b>
           {suggestion && (
             <>
               {' '}

@@ -1,10 +1,10 @@
 // The columns of a table of SLOs, and the section of a service's page that lists its SLOs and adds one.
 import { useState } from 'preact/hooks';
+import { worded } from '../api/wording';
 import { environmentName } from '../frame/environment';
 import { short } from '../frame/figures';
 import { isFile } from '../frame/file';
 import { href } from '../frame/router';
-import { translated } from '../lib/error-messages';
 import { achievedText, indicatorText, periodText, remainingText, sloText as text, useSlos } from '../lib/slos';
 import type { Slo, Slos } from '../lib/slos';
 import { ErrorNotice } from './error-notice';
@@ -60,14 +60,14 @@ export function SloTitle({ slo }: { slo: Slo }) {
   );
 }
 
-export function SloProblems({ all: { problems, slos } }: { all: Slos }) {
+export function SloProblems({ all: { problem_wordings: problems, slos } }: { all: Slos }) {
   // One cause, such as a timeout, usually fails many SLOs.
-  const errors = new Set([...problems, ...slos.flatMap(({ error }) => error ?? [])]);
+  const errors = new Set([...problems.map(worded), ...slos.flatMap(({ error }) => error ?? [])]);
   return (
     <>
       {[...errors].slice(0, 3).map((error) => (
         <p key={error} class="error-text slo-problem" role="alert">
-          <b>{translated(error)}</b>
+          <b>{error}</b>
         </p>
       ))}
     </>

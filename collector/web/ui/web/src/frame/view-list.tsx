@@ -6,7 +6,6 @@ import { pages } from '../pages';
 import { dropRestOfDoubleClick } from '../components/change';
 import { Confirm } from '../components/confirm';
 import { ErrorNotice } from '../components/error-notice';
-import { translated } from '../lib/error-messages';
 import { spelled } from './figures';
 import { nameOf } from './keys';
 import { useLoad } from './load';
@@ -73,7 +72,7 @@ export function ViewList() {
       setChanged(await make());
       return true;
     } catch (error) {
-      setProblem(error instanceof ApiError && error.status > 0 ? translated(error.message) : text().silent);
+      setProblem(error instanceof ApiError && error.status > 0 ? error.text : text().silent);
       return false;
     }
   };

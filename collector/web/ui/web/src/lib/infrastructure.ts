@@ -1,9 +1,8 @@
-// Hosts, workloads and pods: their types, their addresses, and their states and problems in words. The server knows their metrics.
+// Hosts, workloads and pods: their types, their addresses, and their states in words. The server knows their metrics.
 import { get, type Schemas } from '../api/client';
-import { count, duration, share } from '../frame/figures';
 import { rangeParams, type Range } from '../frame/range';
 import { hrefOf, type Changes } from '../frame/router';
-import { plural, texts } from '../frame/texts';
+import { texts } from '../frame/texts';
 
 export type Details = Schemas['InfrastructureDetails'];
 export type Host = Schemas['Infrastructure']['hosts'][number];
@@ -11,7 +10,7 @@ export type Workload = Schemas['Infrastructure']['workloads'][number];
 export type Measurement = Schemas['Measurements']['measurements'][number];
 export type Pod = Details['pods'][number];
 export type Problem = Host['problems'][number];
-export type ProblemFacts = Omit<Problem, 'kind' | 'severity' | 'title' | 'since'>;
+export type ProblemFacts = Omit<Problem, 'kind' | 'severity' | 'title' | 'wording' | 'since'>;
 
 /** Names a host, a workload, a pod or the pods of a service, as the API takes it. */
 export type Subject = Partial<
@@ -25,30 +24,6 @@ export interface Link {
 
 const text = texts({
   en: {
-    out_of_memory: (container: string, restarts: string) =>
-      `out of memory${container && ` in container ${container}`}${restarts && ` (${plural(restarts, 'restart')})`}`,
-    crash_loop: (container: string, restarts: string) =>
-      `crash loop${container && ` in container ${container}`}${restarts && ` (${plural(restarts, 'restart')})`}`,
-    rollout: 'rollout stuck',
-    rolloutAt: (ready: string, desired: string) => `rollout stuck with ${ready} of ${plural(desired, 'new pod')} ready`,
-    unavailable: 'pods not starting',
-    unavailableAt: (ready: string, desired: string) => `${ready} of ${plural(desired, 'pod')} ready`,
-    node_not_ready: 'node not ready',
-    pressures: {
-      MemoryPressure: 'node low on memory',
-      DiskPressure: 'node low on disk space',
-      PIDPressure: 'node low on process IDs',
-      NetworkUnavailable: 'node network unavailable',
-    },
-    pressure: (condition: string) => `node under pressure${condition && ` (${condition})`}`,
-    withPods: (problem: string, pods: string) => `${problem} (${plural(pods, 'pod')} on it)`,
-    disk: (name: string) => `disk ${name}`,
-    volume: (name: string) => `volume ${name}`,
-    full: (what: string, part: string) => `${what} ${part} full`,
-    inodes: (what: string, part: string) => `${what} using ${part} of its inodes`,
-    filling: (what: string, part: string, left: string) => `${what} filling up (${part} used, about ${left} left)`,
-    host_cpu: (part: string) => `CPU at ${part}`,
-    host_memory: (part: string) => `memory at ${part}`,
     reasons: {
       OOMKilled: 'out of memory',
       Error: 'crashed',
@@ -77,30 +52,6 @@ const text = texts({
     claim: (name: string) => `Volume ${name}`,
   },
   ko: {
-    out_of_memory: (container: string, restarts: string) =>
-      `${container && `${container} 컨테이너 `}메모리 부족${restarts && `(${restarts}회 재시작)`}`,
-    crash_loop: (container: string, restarts: string) =>
-      `${container && `${container} 컨테이너 `}크래시 루프${restarts && `(${restarts}회 재시작)`}`,
-    rollout: '롤아웃 정체',
-    rolloutAt: (ready: string, desired: string) => `롤아웃 정체(새 파드 ${desired}개 중 ${ready}개 준비됨)`,
-    unavailable: '파드가 시작되지 않음',
-    unavailableAt: (ready: string, desired: string) => `파드 ${desired}개 중 ${ready}개 준비됨`,
-    node_not_ready: '노드 준비 안 됨',
-    pressures: {
-      MemoryPressure: '노드 메모리 부족',
-      DiskPressure: '노드 디스크 공간 부족',
-      PIDPressure: '노드 프로세스 ID 부족',
-      NetworkUnavailable: '노드 네트워크 사용 불가',
-    },
-    pressure: (condition: string) => `노드 리소스 부족${condition && `(${condition})`}`,
-    withPods: (problem: string, pods: string) => `${problem}(파드 ${pods}개)`,
-    disk: (name: string) => `디스크 ${name}`,
-    volume: (name: string) => `볼륨 ${name}`,
-    full: (what: string, part: string) => `${what} 사용률 ${part}`,
-    inodes: (what: string, part: string) => `${what} inode 사용률 ${part}`,
-    filling: (what: string, part: string, left: string) => `${what} 사용량 급증(${part} 사용, 약 ${left} 후 가득 참)`,
-    host_cpu: (part: string) => `CPU 사용률 ${part}`,
-    host_memory: (part: string) => `메모리 사용률 ${part}`,
     reasons: {
       OOMKilled: '메모리 부족',
       Error: '비정상 종료',
@@ -154,37 +105,6 @@ export const lookUp = (words: Record<string, string>, key: string) =>
 
 /** Why a container ended or waits, in plain words. */
 export const reasonText = (reason: string) => lookUp(text().reasons, reason) ?? reason;
-
-/** A problem without the name of its host or workload. */
-export function problemText(kind: Problem['kind'], { part, reason, value, target }: ProblemFacts): string {
-  const because = (problem: string) => (reason ? `${problem}: ${reasonText(reason)}` : problem);
-  const withPods = (problem: string) => (value > 0 ? text().withPods(problem, count(value)) : problem);
-  const restarts = value > 0 ? count(value) : '';
-  switch (kind) {
-    case 'out_of_memory':
-      return text().out_of_memory(part, restarts);
-    case 'crash_loop':
-      // That a crash ends with an error is no news.
-      return reason === 'Error' ? text().crash_loop(part, restarts) : because(text().crash_loop(part, restarts));
-    case 'rollout':
-      return because(target > 0 ? text().rolloutAt(count(value), count(target)) : text().rollout);
-    case 'unavailable':
-      // A pod of a Job, or an additional one of a rollout, may stay pending while none is missing.
-      return because(value < target ? text().unavailableAt(count(value), count(target)) : text().unavailable);
-    case 'node_not_ready':
-      return withPods(text().node_not_ready);
-    case 'node_pressure':
-      return withPods(lookUp(text().pressures, reason) ?? text().pressure(reason));
-    case 'disk':
-    case 'volume':
-      if (reason === 'filling')
-        return text().filling(text()[kind](part), share(value), duration(Math.max(1, Math.round(target / 60)) * 6e10));
-      return text()[reason === 'inodes' ? 'inodes' : 'full'](text()[kind](part), share(value));
-    case 'host_cpu':
-    case 'host_memory':
-      return text()[kind](share(value));
-  }
-}
 
 type Place = { name: string; namespace?: string | undefined; cluster?: string | undefined };
 

@@ -1,5 +1,6 @@
 // The loss ledger, with the forms that the API's description leaves open.
 import { get, type Schemas } from '../api/client';
+import type { Wording } from '../api/wording';
 
 export interface Account extends Omit<Schemas['Ingest']['accounts'][number], 'refused' | 'signal'> {
   signal: string;
@@ -29,7 +30,7 @@ export interface Ledger extends Stored {
   wal?: { used_bytes: number; limit_bytes: number };
   replay: { is_replaying: boolean };
   /** Why the file of ingestion rules cannot be loaded; only for an admin. */
-  rules_error?: string;
+  rules_error_wording?: Wording;
 }
 
 export async function ledger(signal?: AbortSignal): Promise<Ledger> {

@@ -1,6 +1,7 @@
 // Alerts: what fires, what is about to, what is silenced and why, and the rules behind them.
 import { useEffect, useState } from 'preact/hooks';
 import { get } from '../../api/client';
+import { worded } from '../../api/wording';
 import { count } from '../../frame/figures';
 import { listKeys, useKeys } from '../../frame/keys';
 import { useLoad } from '../../frame/load';
@@ -13,7 +14,6 @@ import { IncidentHeading, IncidentTable, useIncidents } from '../../components/i
 import { QueryBox } from '../../components/query-box';
 import { CopyText } from '../../components/copy-text';
 import { describeAlert, leadingAlert } from '../../lib/alerts';
-import { translated } from '../../lib/error-messages';
 import { ErrorNotice } from '../../components/error-notice';
 import { TimePicker } from '../../components/time-picker';
 import type { Alert, Alerting, Rule } from './calls';
@@ -101,9 +101,9 @@ export default function Alerts() {
           </div>
           <IncidentTable rows={incidents.rows} list={incidents.value} />
           {incidents.error && !loaded.error && <ErrorNotice error={incidents.error} again={incidents.again} />}
-          {all.problems.map((problem) => (
+          {all.problem_wordings.map(worded).map((problem) => (
             <p key={problem} class="error-text" role="alert">
-              <b>{translated(problem)}</b>
+              <b>{problem}</b>
             </p>
           ))}
           {service && (

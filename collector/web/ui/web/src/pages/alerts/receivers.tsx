@@ -2,7 +2,6 @@
 import { useState } from 'preact/hooks';
 import { post, type ApiError, type Schemas } from '../../api/client';
 import { readJson } from '../../api/json';
-import { translated } from '../../lib/error-messages';
 import type { Alerting } from './calls';
 import { text } from './texts';
 
@@ -56,7 +55,7 @@ export function Receivers({ all, isRequested }: { all: Alerting; isRequested: bo
       )}
       {typeof state === 'object' && (
         <p class="error-text" role="alert">
-          <b>{translated(state.message) || text().silent}</b>
+          <b>{state.text || text().silent}</b>
         </p>
       )}
     </div>

@@ -1,13 +1,13 @@
 // The dialogs that copy and export a dashboard.
 import { useState } from 'preact/hooks';
 import { get, UNLIMITED } from '../../api/client';
+import { worded } from '../../api/wording';
 import { useLoad } from '../../frame/load';
 import { go } from '../../frame/router';
 import { useChange } from '../../components/change';
 import { FormDialog, FormError } from '../../components/form-dialog';
 import { saveFile } from '../../lib/csv';
 import { alterDashboard, dashboardHref } from '../../lib/dashboards';
-import { translated } from '../../lib/error-messages';
 import { asName, NAME_MAX } from '../../lib/panels';
 import { text } from './texts';
 
@@ -82,9 +82,9 @@ export function ExportDialog({ name, close }: DialogProps) {
             {text().grafanaHint} {grafana.notes.length === 0 && text().allTranslated}
           </p>
           <ul class="export-notes">
-            {grafana.notes.map(({ panel, is_translated, message }, index) => (
+            {grafana.notes.map(({ panel, is_translated, wording }, index) => (
               <li key={index}>
-                <b>{panel}</b> ({is_translated ? text().differs : text().notTranslated}): {translated(message)}
+                <b>{panel}</b> ({is_translated ? text().differs : text().notTranslated}): {worded(wording)}
               </li>
             ))}
           </ul>

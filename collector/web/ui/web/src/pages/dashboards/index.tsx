@@ -1,6 +1,7 @@
 // The list of dashboards, the errors of provisioned files, and the import of a YAML file.
 import { useRef, useState } from 'preact/hooks';
 import { ApiError, post, UNLIMITED, type Schemas } from '../../api/client';
+import { worded } from '../../api/wording';
 import { readJson } from '../../api/json';
 import { environmentName } from '../../frame/environment';
 import { count } from '../../frame/figures';
@@ -15,7 +16,6 @@ import { Confirm } from '../../components/confirm';
 import { ErrorNotice } from '../../components/error-notice';
 import { FormError } from '../../components/form-dialog';
 import { dashboardHref, listDashboards } from '../../lib/dashboards';
-import { translated } from '../../lib/error-messages';
 import { text } from './texts';
 import '../../components/bridges.css';
 import './dashboards.css';
@@ -32,8 +32,8 @@ export default function Dashboards() {
         <section class="file-problems">
           <h2>{text().problems}</h2>
           <ul>
-            {value.problems.map((problem, index) => (
-              <li key={index}>{translated(problem)}</li>
+            {value.problem_wordings.map((problem, index) => (
+              <li key={index}>{worded(problem)}</li>
             ))}
           </ul>
         </section>

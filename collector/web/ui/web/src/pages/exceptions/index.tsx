@@ -1,6 +1,7 @@
 // Exceptions, grouped by their type and by the innermost frame of the application. A group opens with an example, and can be resolved or ignored.
 import { useState } from 'preact/hooks';
 import { get, type Schemas } from '../../api/client';
+import { worded } from '../../api/wording';
 import { count } from '../../frame/figures';
 import { isFile } from '../../frame/file';
 import { change, href, hrefWith, param } from '../../frame/router';
@@ -14,7 +15,6 @@ import { legible, plain } from '../../components/message';
 import { ServiceLink } from '../../components/service-link';
 import { Line } from '../../components/sparkline';
 import { StackTrace } from '../../components/stack-trace';
-import { translated } from '../../lib/error-messages';
 import { text } from './texts';
 import { Decided, decisionText, Triage, type Notice, type Subject } from './triage';
 import './exceptions.css';
@@ -58,9 +58,9 @@ export default function Exceptions() {
         <div class={isLate ? 'late' : undefined}>
           <Summary found={value} state={state} />
           <Decided notice={notice} onUndone={() => setNotice(undefined)} />
-          {value.problem && (
+          {value.problem_wording && (
             <p class="error-text" role="alert">
-              <b>{translated(value.problem)}</b>
+              <b>{worded(value.problem_wording)}</b>
             </p>
           )}
           {groups.length > 0 && (

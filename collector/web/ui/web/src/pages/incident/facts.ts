@@ -81,7 +81,7 @@ function what(known: Known): Fact {
 function symptom({ fault, toll }: Known): string {
   const { during, before: earlier, detail, operations } = fault;
   const isCall = fault.calls || fault.caller || detail?.kind === 'callees';
-  const work = workOf(fault, Infinity) + (isCall && operations.length > 0 ? ` (${operations.join(', ')})` : '');
+  const work = workOf(fault) + (isCall && operations.length > 0 ? ` (${operations.join(', ')})` : '');
   const [bad, all, names] = [count(during.affected), count(during.spans), detail?.names.join(', ') ?? ''];
   const [value, usual] = [detail?.value ?? 0, detail?.before ?? 0];
   const compared = (now: string) =>

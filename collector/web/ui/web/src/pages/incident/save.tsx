@@ -5,7 +5,6 @@ import { withoutPrefix } from '../../api/prefix';
 import { rangeParams, type Range } from '../../frame/range';
 import { texts } from '../../frame/texts';
 import { dateTime } from '../../frame/time';
-import { translated } from '../../lib/error-messages';
 import '../../components/create-alert.css';
 
 const text = texts({
@@ -111,9 +110,7 @@ function Form({ service, about, range, link, close }: Saved & { close: () => voi
               {text().saved} <b>outrigger incident open {name}</b>
             </>
           )}
-          {state instanceof ApiError && (
-            <span class="wrong">{state.isSilence ? text().silent : translated(state.message)}</span>
-          )}
+          {state instanceof ApiError && <span class="wrong">{state.isSilence ? text().silent : state.text}</span>}
         </p>
         <button class="act" type="submit" disabled={state === 'saving'}>
           {state === 'saving' ? text().saving : text().save}

@@ -1,6 +1,7 @@
 // Incidents: those that are open, the worst first, and the history of the ended ones. A row opens with its findings and its timeline.
 // The time range applies only to the findings that are not tracked; the history is always whole.
 import { useState } from 'preact/hooks';
+import { worded } from '../../api/wording';
 import { count } from '../../frame/figures';
 import { isFile } from '../../frame/file';
 import { listKeys, useKeys } from '../../frame/keys';
@@ -18,7 +19,6 @@ import { text as words } from '../../components/incident-texts';
 import { IncidentActions, IncidentTimeline } from '../../components/incident-work';
 import { QueryBox } from '../../components/query-box';
 import { TimePicker } from '../../components/time-picker';
-import { translated } from '../../lib/error-messages';
 import { findings } from '../../lib/findings';
 import { byUrgency, isOpen, narrowedTo, untrackedRows, type IncidentList, type IncidentRow } from '../../lib/incidents';
 import './incidents.css';
@@ -102,9 +102,9 @@ export default function Incidents() {
               </p>
             )}
           </div>
-          {list.problems.map((problem) => (
+          {list.problem_wordings.map(worded).map((problem) => (
             <p key={problem} class="error-text" role="alert">
-              <b>{translated(problem)}</b>
+              <b>{problem}</b>
             </p>
           ))}
           <Table rows={open.rows} list={list} />

@@ -1,5 +1,6 @@
 // One host, workload or pod: its problems, figures and charts, its pods or containers, and its events, logs and traces.
 import type { ComponentChildren } from 'preact';
+import { worded } from '../../api/wording';
 import { count } from '../../frame/figures';
 import { listKeys, useKeys } from '../../frame/keys';
 import { useLoad } from '../../frame/load';
@@ -11,15 +12,7 @@ import { ErrorNotice, PartialNotice } from '../../components/error-notice';
 import { legible } from '../../components/message';
 import { RecentRecords, RecentTraces } from '../../components/recent';
 import { TimePicker } from '../../components/time-picker';
-import {
-  problemText,
-  readDetails,
-  toHost,
-  toWorkload,
-  type Details,
-  type Problem,
-  type Subject,
-} from '../../lib/infrastructure';
+import { readDetails, toHost, toWorkload, type Details, type Problem, type Subject } from '../../lib/infrastructure';
 import { condition } from '../../lib/query-syntax';
 import { Age, HOST_COLUMNS, Unmeasured, workloadColumns } from './advice';
 import { Charts } from './charts';
@@ -212,7 +205,7 @@ function Problems({ kind, details }: { kind: Kind; details: Details }) {
         <li key={index}>
           <b class={toneOf(problem)}>
             {kind !== 'host' && problem.object_kind === 'Host' && `${problem.object_name}: `}
-            {problemText(problem.kind, problem)}
+            {worded(problem.wording)}
           </b>{' '}
           {text().since(dateTime(Date.parse(problem.since)))}
         </li>

@@ -1,6 +1,7 @@
 // The figures that the tables and the page of one host, workload or pod share.
+import { worded } from '../../api/wording';
 import { bytes, count, short } from '../../frame/figures';
-import { problemText, reasonText, type Host, type Pod, type Problem, type Workload } from '../../lib/infrastructure';
+import { reasonText, type Host, type Pod, type Problem, type Workload } from '../../lib/infrastructure';
 import { ServiceLink } from '../../components/service-link';
 import { text } from './texts';
 
@@ -70,8 +71,8 @@ export function Worst({ problems }: { problems: Problem[] }) {
   const [worst] = problems;
   if (!worst) return null;
   return (
-    <span title={problems.map((problem) => problemText(problem.kind, problem)).join('\n')}>
-      <b class={toneOf(worst)}>{problemText(worst.kind, worst)}</b>{' '}
+    <span title={problems.map((problem) => worded(problem.wording)).join('\n')}>
+      <b class={toneOf(worst)}>{worded(worst.wording)}</b>{' '}
       {problems.length > 1 && <span class="unbroken">{text().andMore(count(problems.length - 1))}</span>}
     </span>
   );

@@ -129,7 +129,7 @@ export function useDraft(): Draft {
   const accept = ({ rules, replaces }: Offer) => {
     replaceable.current = rules;
     run(rules);
-    change({ replaces }, 'replace');
+    change({ replaces, saved: null }, 'replace');
   };
   const offer = (offered: Offer) => {
     const isReplaceable = value.trim() === '' || [starter(), replaceable.current, offered.rules].includes(value);
@@ -202,7 +202,9 @@ export function DraftEditor({ draft, saved, section }: DraftEditorProps) {
           <span role="status">{preview.isLoading && preview.isLate ? text().running : isEdited && text().edited}</span>
         </div>
       </form>
-      {preview.error && isInvalid && <RuleErrors message={preview.error.message} show={show} />}
+      {preview.error && isInvalid && (
+        <RuleErrors errors={preview.error.details.wording ?? preview.error.message} show={show} />
+      )}
       {preview.error && !isInvalid && <ErrorNotice error={preview.error} again={preview.again} />}
       {!fitsInAddress(tried) && <p class="remark">{text().tooLong}</p>}
       {saved.value && <Saving draft={draft} saved={saved.value} reload={saved.again} />}
@@ -220,11 +222,14 @@ function Saving({ draft, saved, reload }: { draft: Draft; saved: SavedRules; rel
   useLayoutEffect(() => setDone(null), [saved]);
   const preview = draft.isPreviewed ? draft.preview.value : undefined;
   const replaces = param('replaces');
-  const replaced = [...saved.saved, done].find((set) => set?.id === replaces);
+  const edited = [...saved.saved, done].find((set) => set?.id === (replaces || param('saved')));
+  // Without a click on Edit, the draft replaces what was just saved only while it has one of the same rules.
+  const isSame = edited?.rules === draft.value || preview?.rules.some(({ name }) => edited?.names.includes(name));
+  const replaced = replaces || isSame ? edited : undefined;
   const onSaved = (set: RuleSet) => {
     setDone(set);
     draft.noteSaved();
-    change({ replaces: set.id }, 'replace');
+    change({ replaces: null, saved: set.id }, 'replace');
     reload();
   };
   if (!saved.may_change) return <p class="remark">{text().needsAdmin}</p>;

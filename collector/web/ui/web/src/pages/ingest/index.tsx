@@ -150,7 +150,7 @@ export default function Ingest() {
       </div>
       {error && <ErrorNotice error={error} again={again} />}
       {value.replay.is_replaying && <PartialNotice reason="replaying" />}
-      {value.rules_error && <ReloadError message={value.rules_error} />}
+      {value.rules_error_wording && <ReloadError errors={value.rules_error_wording} />}
       <Accounts accounts={value.accounts} />
       <Protocols accounts={value.accounts} />
       {value.shared.collectors.length > 0 && <CollectorTable collectors={value.shared.collectors} />}

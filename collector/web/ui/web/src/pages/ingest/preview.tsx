@@ -1,12 +1,12 @@
 // What draft rules would make of stored records: the counts of each rule, and examples before and after.
 import type { Schemas } from '../../api/client';
+import { worded } from '../../api/wording';
 import { count } from '../../frame/figures';
 import { since, toSince } from '../../frame/range';
 import { hrefWith } from '../../frame/router';
 import { plural, texts } from '../../frame/texts';
 import { precise, written, zone, zoneName } from '../../frame/time';
 import { PartialNotice } from '../../components/error-notice';
-import { translated } from '../../lib/error-messages';
 import type { Preview } from './calls';
 import { RuleEffects } from './rule-effects';
 import { changedFields, parseProblem } from './rules';
@@ -76,11 +76,14 @@ function Example({ example }: { example: Schemas['RuleExample'] }) {
   return (
     <li>
       <h3>{example.dropped_by ? text().dropped(example.dropped_by) : kept}</h3>
-      {example.problems.map(parseProblem).map(({ rule, reason }) => (
-        <p key={rule} class="problem">
-          {text().failed(rule)} {translated(reason)}
-        </p>
-      ))}
+      {example.problem_wordings
+        .map(worded)
+        .map(parseProblem)
+        .map(({ rule, reason }) => (
+          <p key={rule} class="problem">
+            {text().failed(rule)} {reason}
+          </p>
+        ))}
       <dl>
         {example.fields.map((field) => (
           <Field key={field.name} field={field} isChanged={changed.includes(field)} />

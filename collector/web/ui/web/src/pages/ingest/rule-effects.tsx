@@ -1,10 +1,10 @@
 // What ingestion rules did or would do, and the errors in a file of rules.
 import type { Schemas } from '../../api/client';
+import { worded, type Wording } from '../../api/wording';
 import { count } from '../../frame/figures';
 import { texts } from '../../frame/texts';
-import { translated } from '../../lib/error-messages';
 import type { Account } from '../../lib/ledger';
-import { parseErrors, type Position } from './rules';
+import { listErrors, type Position } from './rules';
 
 const text = texts({
   en: {
@@ -58,7 +58,7 @@ export function RuleEffects({ effects }: { effects: Effect[] }) {
           ))}
         </tr>
       </thead>
-      {effects.map(({ name, signal, tenant, matched, dropped, failed, problem }) => (
+      {effects.map(({ name, signal, tenant, matched, dropped, failed, problem_wording: problem }) => (
         <tbody key={`${tenant} ${signal} ${name}`}>
           <tr>
             <th scope="row">
@@ -72,7 +72,7 @@ export function RuleEffects({ effects }: { effects: Effect[] }) {
           {problem && (
             <tr>
               <td colSpan={4} class="problem">
-                {text().problem} {translated(problem)}
+                {text().problem} {worded(problem)}
               </td>
             </tr>
           )}
@@ -83,22 +83,22 @@ export function RuleEffects({ effects }: { effects: Effect[] }) {
 }
 
 /** Says why the collector refuses the current contents of its file of rules. */
-export function ReloadError({ message }: { message: string }) {
+export function ReloadError({ errors }: { errors: Wording }) {
   return (
     <div class="reload-error">
       <p class="error-text">
         <b>{text().notLoaded}</b> {text().kept}
       </p>
-      <RuleErrors message={message} />
+      <RuleErrors errors={errors} />
     </div>
   );
 }
 
 /** Lists the errors of a file of rules. With `show`, each position is a button that leads to it. */
-export function RuleErrors({ message, show }: { message: string; show?: (position: Position) => void }) {
+export function RuleErrors({ errors, show }: { errors: Wording | string; show?: (position: Position) => void }) {
   return (
     <div class="rule-errors" role="alert">
-      {parseErrors(message).map(({ position, message }, index) => (
+      {listErrors(errors).map(({ position, message }, index) => (
         <p key={index}>
           {position && show && (
             <button type="button" class="act" onClick={() => show(position)}>
@@ -107,7 +107,7 @@ export function RuleErrors({ message, show }: { message: string; show?: (positio
           )}
           {position && !show && text().position(position)}
           {position && ': '}
-          {translated(message)}
+          {message}
         </p>
       ))}
     </div>

@@ -1,16 +1,24 @@
 import { expect, test } from 'vitest';
-import { changedFields, fitsInAddress, indexAt, parseErrors, parseProblem } from './rules';
+import { setLanguage } from '../../frame/texts';
+import { changedFields, fitsInAddress, indexAt, listErrors, parseProblem } from './rules';
 
-test.each(['\n', '; '])('errors that are separated by %j each keep their position and their advice', (separator) => {
-  const errors = ['line 2, column 5: unknown key "step"; allowed: name, steps', 'line 12, column 11: expected a list'];
-  expect(parseErrors(errors.join(separator))).toEqual([
-    { position: { line: 2, column: 5 }, message: 'unknown key "step"; allowed: name, steps' },
-    { position: { line: 12, column: 11 }, message: 'expected a list' },
-  ]);
+test('each error keeps its position, in the language of the user', () => {
+  const item = {
+    code: 'file.at_position',
+    arguments: { line: '2', column: '5', error: 'unknown key "step"; allowed: name' },
+    en: 'line 2, column 5: unknown key "step"; allowed: name',
+    ko: '2행 5열: 알 수 없는 키입니다: "step". 사용 가능: name',
+  };
+  const list = { code: 'list', arguments: {}, items: [item, item], en: '', ko: '' };
+  const position = { line: 2, column: 5 };
+  expect(listErrors(list)).toEqual(Array(2).fill({ position, message: 'unknown key "step"; allowed: name' }));
+  setLanguage('ko');
+  expect(listErrors(item)).toEqual([{ position, message: '알 수 없는 키입니다: "step". 사용 가능: name' }]);
+  setLanguage('en');
 });
 
 test('an error of the whole file has no position', () => {
-  expect(parseErrors('Permission denied')).toEqual([{ position: null, message: 'Permission denied' }]);
+  expect(listErrors('Permission denied')).toEqual([{ position: null, message: 'Permission denied' }]);
 });
 
 test.each([
@@ -42,6 +50,6 @@ test('added, changed and removed fields are changes, unless the record is droppe
     { name: 'changed', before: 'a', after: 'b' },
     { name: 'removed', before: 'a', after: null },
   ];
-  expect(changedFields({ dropped_by: null, problems: [], fields })).toEqual(fields.slice(1));
-  expect(changedFields({ dropped_by: 'noise', problems: [], fields })).toEqual([]);
+  expect(changedFields({ dropped_by: null, problems: [], problem_wordings: [], fields })).toEqual(fields.slice(1));
+  expect(changedFields({ dropped_by: 'noise', problems: [], problem_wordings: [], fields })).toEqual([]);
 });

@@ -1,5 +1,6 @@
 // Interprets the server's responses about ingestion rules: errors in a file of rules, and what a draft does to a record.
 import type { Schemas } from '../../api/client';
+import { worded, type Wording } from '../../api/wording';
 
 /** Longest encoded draft in the address. Reverse proxies commonly refuse a request line of more than 8 KiB. */
 const ADDRESS_DRAFT_LENGTH_MAX = 6000;
@@ -16,16 +17,14 @@ export interface RuleError {
   message: string;
 }
 
-/** Splits a message into its errors. A preview separates them with line breaks, and a failed reload with semicolons. */
-export function parseErrors(message: string): RuleError[] {
-  return message.split(/(?:\n|; )(?=line \d+, column \d+: )/).map(parseError);
-}
-
-function parseError(error: string): RuleError {
-  const match = /^line (\d+), column (\d+): /.exec(error);
-  if (!match) return { position: null, message: error };
-  const position = { line: Number(match[1]), column: Number(match[2]) };
-  return { position, message: error.slice(match[0].length) };
+/** Lists the errors of a file in the user's language, each with its position apart. */
+export function listErrors(errors: Wording | string): RuleError[] {
+  if (typeof errors === 'string') return [{ position: null, message: errors }];
+  if (errors.items) return errors.items.flatMap(listErrors);
+  const text = worded(errors);
+  if (errors.code !== 'file.at_position') return [{ position: null, message: text }];
+  const position = { line: Number(errors.arguments.line), column: Number(errors.arguments.column) };
+  return [{ position, message: text.slice(text.indexOf(': ') + 2) }];
 }
 
 /** Converts a position to an index into the text. A position beyond the end of its line, or of the text, gives that end. */

@@ -1,4 +1,5 @@
 // Topics, subscriptions, consumers and messages, as a queue-bridge tells them.
+import { address } from '../../api/client';
 import { readJson } from '../../api/json';
 import { getFromBridge, postToBridge, sendToBridge } from '../../lib/bridges';
 
@@ -90,9 +91,10 @@ export async function publish({ queue, topic }: Place, body: string, contentType
   });
 }
 
-/** Returns the number of dropped messages. */
-export async function purge(place: Place): Promise<number> {
-  const response = await sendToBridge('queues', place.queue, `${routeOf(place)}/purge`, { method: 'POST' });
+/** Returns the number of dropped messages. With `depthMax`, a subscription that has more refuses with the code `has_grown`. */
+export async function purge(place: Place, depthMax: number | null): Promise<number> {
+  const route = address(`${routeOf(place)}/purge`, { depth_max: depthMax });
+  const response = await sendToBridge('queues', place.queue, route, { method: 'POST' });
   return ((await readJson(response)) as { count: number }).count;
 }
 

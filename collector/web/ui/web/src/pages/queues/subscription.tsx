@@ -5,7 +5,6 @@ import { useLoad } from '../../frame/load';
 import { href } from '../../frame/router';
 import { dateTime } from '../../frame/time';
 import { Confirm } from '../../components/confirm';
-import { translated } from '../../lib/error-messages';
 import { ErrorNotice } from '../../components/error-notice';
 import {
   binarySizeOf,
@@ -13,7 +12,6 @@ import {
   payloadOf,
   peek,
   publish,
-  purge,
   traceOf,
   type Place,
   type Subscription,
@@ -25,6 +23,7 @@ import { Dead } from './dead';
 import type { Rates } from './flow';
 import { History } from './history';
 import { usePolling } from './polling';
+import { Purge } from './purge';
 import { text } from './texts';
 
 const CONSUMERS_LOOK_MS = 10_000;
@@ -151,10 +150,10 @@ function Messages({ place, depth, receivers, changed }: MessagesProps) {
         <Publish place={place} receivers={receivers} done={() => done(text().wasPublished(place.topic))} />
       )}
       {action === 'purge' && (
-        <Confirm
-          question={text().surePurge(count(depth), place.subscription, place.topic)}
-          yes={text().purgeYes}
-          run={async () => done(text().wasPurged(count(await purge(place))))}
+        <Purge
+          place={place}
+          depth={depth}
+          done={(dropped) => done(text().wasPurged(count(dropped)))}
           close={() => setAction(null)}
         />
       )}
@@ -166,7 +165,7 @@ function Messages({ place, depth, receivers, changed }: MessagesProps) {
         ))}
       </ul>
       {value?.limitation ? (
-        <p class="cut">{text().limited(translated(value.limitation))}</p>
+        <p class="cut">{text().limited}</p>
       ) : (
         shown.length > 0 && depth > shown.length && <p class="cut">{text().first(count(shown.length), count(depth))}</p>
       )}

@@ -42,7 +42,7 @@ export const text = texts({
       'No consumer has pulled in the last hour, or since the queue-bridge started. Webhooks and native clients of a broker are not listed.',
     messages: 'Waiting messages',
     noMessages: 'None.',
-    limited: (limitation: string) => `This backend cannot list all messages: ${limitation}.`,
+    limited: 'This backend lists only the messages that the queue-bridge has fetched for consumers of the HTTP API.',
     refresh: 'Refresh',
     publishOne: 'New message',
     contentType: 'Content type',
@@ -53,7 +53,9 @@ export const text = texts({
     wasPublished: (topic: string) => `1 message published to ${topic}`,
     purge: 'Purge',
     surePurge: (number: string, subscription: string, topic: string) =>
-      `Permanently drop ${messages(number)} from ${subscription} in ${topic}, including those in flight, and all that arrive until you confirm?`,
+      `Permanently drop ${messages(number)} from ${subscription} in ${topic}, including those in flight?`,
+    surePurgeAll: (subscription: string, topic: string) =>
+      `More messages have arrived, so nothing was dropped. Permanently drop all messages from ${subscription} in ${topic}, however many there are?`,
     purgeYes: 'Purge permanently',
     wasPurged: (number: string) => `${messages(number)} purged`,
     calm: 'Consumers are keeping up',
@@ -134,7 +136,7 @@ export const text = texts({
       '최근 1시간 동안(또는 queue-bridge 시작 이후) 메시지를 요청한 컨슈머가 없습니다. 웹훅과 브로커에 직접 연결한 클라이언트는 표시되지 않습니다.',
     messages: '대기 중인 메시지',
     noMessages: '없습니다.',
-    limited: (limitation: string) => `이 백엔드에서는 일부 메시지만 볼 수 있습니다: ${limitation}.`,
+    limited: '이 백엔드에서는 queue-bridge가 HTTP API 컨슈머용으로 가져온 메시지만 표시됩니다.',
     refresh: '새로고침',
     publishOne: '새 메시지',
     contentType: '콘텐츠 유형',
@@ -144,7 +146,9 @@ export const text = texts({
     wasPublished: (topic: string) => `${topic} 토픽에 메시지 1건을 발행했습니다`,
     purge: '비우기',
     surePurge: (number: string, subscription: string, topic: string) =>
-      `${topic} 토픽의 ${subscription} 구독에서 처리 중인 것을 포함해 메시지 ${number}건과, 확인 전까지 도착하는 메시지를 모두 영구히 삭제할까요?`,
+      `${topic} 토픽의 ${subscription} 구독에서 처리 중인 것을 포함해 메시지 ${number}건을 영구히 삭제할까요?`,
+    surePurgeAll: (subscription: string, topic: string) =>
+      `그사이 메시지가 더 도착해 삭제하지 않았습니다. ${topic} 토픽의 ${subscription} 구독에 있는 메시지를 개수와 관계없이 모두 영구히 삭제할까요?`,
     purgeYes: '영구히 비우기',
     wasPurged: (number: string) => `메시지 ${number}건을 비웠습니다`,
     calm: '메시지가 적체 없이 처리되고 있습니다',

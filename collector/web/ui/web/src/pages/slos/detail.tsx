@@ -13,7 +13,6 @@ import { CopyText } from '../../components/copy-text';
 import { ErrorNotice } from '../../components/error-notice';
 import { toService } from '../../components/finding-text';
 import { SloForm } from '../../components/slo-form';
-import { translated } from '../../lib/error-messages';
 import { achievedText, alterSlo, toBadRequests, type Slo } from '../../lib/slos';
 import { text } from './texts';
 
@@ -35,7 +34,7 @@ export function Detail({ slo, mayChange }: { slo: Slo; mayChange: boolean }) {
   };
   return (
     <>
-      {slo.error && <p class="remark">{translated(slo.error)}</p>}
+      {slo.error && <p class="remark">{slo.error}</p>}
       {slo.budget && <BurnDown slo={slo} />}
       {slo.budget?.is_partial && <p class="remark">{text().partial(minuteOf(slo.budget.since))}</p>}
       {slo.state === 'no_requests' && <p class="remark">{text().noRequests}</p>}
