@@ -32,7 +32,7 @@ fn a_request_is_the_same_whenever_it_is_made() {
 fn the_fleet_that_is_measured_is_the_one_that_was_measured_before() {
     let fleet = fleet();
     let bodies: Vec<Vec<u8>> = (0..fleet.requests()).map(|number| fleet.request(number).body).collect();
-    assert_eq!(xxhash_rust::xxh3::xxh3_64(&bodies.concat()), 0);
+    assert_eq!(xxhash_rust::xxh3::xxh3_64(&bodies.concat()), 16_933_210_708_909_952_770);
 }
 
 #[test]
