@@ -143,11 +143,6 @@ catalogue! {
         ko: "파일 하나에는 대시보드를 하나만 둘 수 있습니다. 다른 파일로 옮기세요",
     }
 
-    file_too_large(limit) {
-        en: "the file is larger than {limit} bytes; split the dashboard",
-        ko: "파일은 {limit}바이트 이하여야 합니다. 대시보드를 나누세요",
-    }
-
     too_many_files(limit) {
         en: "only the first {limit} dashboard files are read; remove some",
         ko: "대시보드 파일은 처음 {limit}개만 읽습니다. 일부를 삭제하세요",

@@ -72,9 +72,4 @@ catalogue! {
         en: "{count} more errors",
         ko: "그 밖의 오류 {count}개",
     }
-
-    unreadable(error) {
-        en: "cannot read the file: {error}",
-        ko: "파일을 읽을 수 없습니다: {error}",
-    }
 }
