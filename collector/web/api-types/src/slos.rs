@@ -28,9 +28,6 @@ pub struct SloList {
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct SloStatus {
     pub name: String,
-    /// Whether the name is the one that is derived from the other fields.
-    #[serde(default)]
-    pub has_default_name: bool,
     pub service: String,
     /// `null` for all routes.
     pub route: Option<String>,
@@ -40,6 +37,9 @@ pub struct SloStatus {
     pub latency: Option<String>,
     /// The share of good requests that it aims for, in percent.
     pub objective: f64,
+    /// Whether the name is the one that is derived from the other fields.
+    #[serde(default)]
+    pub has_default_name: bool,
     pub state: SloState,
     /// `null` without requests in the last 30 days, and while `is_counting`.
     pub budget: Option<SloBudget>,

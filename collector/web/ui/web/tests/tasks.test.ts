@@ -47,7 +47,7 @@ async function incidentOn(server: string, finding: RegExp, row = /./) {
 test('one tenant is slow: the finding names it, and one click shows the slow query beside its span', async () => {
   const { page, context, troubles } = await incidentOn(
     SLOW_TENANT,
-    /^checkout: GET \/invoices for tenant\.id=coral slow \(p95 [23][.\d]*s, was [.\d]+ms\)$/,
+    /^checkout: GET \/invoices for tenant\.id=coral slow \(p95 [23](\.\d+)?s, was \d+(\.\d+)?ms\)$/,
   );
   await shown(page, '.facts').toMatch(/only tenant\.id=coral, \d+ traces; p95 \d+ ms for the rest[^]*slow query took/);
   await shown(page, '.pair .slow').toContain('SELECT invoices');
