@@ -47,6 +47,7 @@ mod names;
 mod outcomes;
 mod overload;
 mod page;
+mod patterns;
 mod queue;
 mod readme;
 mod released_data;

@@ -81,7 +81,8 @@ pub mod scanning {
     pub use crate::matching::collect_matches;
     pub use crate::newest::Newest;
     pub use crate::patterns::{
-        CountedPattern, JoinedPattern, PatternCell, PatternGrouping, count_patterns, group_shapes, join_patterns,
+        CountedPattern, JoinedPattern, PatternCell, PatternGrouping, count_patterns, group_shapes,
+        has_spaced_variables, join_patterns,
     };
     pub use crate::sample::scrambled;
     pub use crate::scan::{

@@ -12,7 +12,7 @@ mod tally;
 
 pub use counts::{PatternGrouping, count_patterns};
 pub use joined::group_shapes;
-pub use joined::{JoinedPattern, join_patterns};
+pub use joined::{JoinedPattern, has_spaced_variables, join_patterns};
 pub use tally::{CountedPattern, PatternCell};
 
 use crate::found_rows::FoundRows;
@@ -27,8 +27,13 @@ use model::{Filter, Record, RecordPosition, TimeRange, TimeStep};
 use record_store::{RecordColumns, Snapshot, TimeSlots};
 use std::cmp::Reverse;
 use std::collections::HashMap;
+use std::sync::Arc;
 use tally::NewestRecord;
 use text_index::PLACEHOLDER;
+
+/// Most patterns beyond those of a result that it still names, and the longest of them. Each is compared with all listed ones.
+const UNLISTED_PATTERNS_MAX: usize = 1_000;
+const UNLISTED_PATTERN_BYTES_MAX: usize = 256;
 
 /// The parameters of the query.
 #[derive(Debug, Clone, PartialEq)]
@@ -55,6 +60,8 @@ pub struct PatternsResult {
     pub bucket_starts: Vec<Timestamp>,
     /// True when there are more patterns.
     pub has_more: bool,
+    /// The texts of the most frequent of those, with [`PLACEHOLDER`]. The search for a listed pattern has to exclude them.
+    pub unlisted: Vec<Arc<str>>,
     /// How many records were put to the filter.
     pub scanned: u64,
     /// How many of these match, including those without a body.
@@ -76,6 +83,8 @@ pub struct PatternFacts {
     pub shapes: Vec<(Box<str>, u64)>,
     /// How many shapes it joins.
     pub shape_count: usize,
+    /// Whether one of its variables can hold white space.
+    pub has_spaced_variables: bool,
     /// How many records have it.
     pub count: u64,
     /// The message of its newest record; empty when that record could not be read.
@@ -112,10 +121,14 @@ pub fn patterns(
         ..PatternsResult::default()
     };
     shown.sort_by_cached_key(|pattern| (Reverse(pattern.all.count()), pattern.all.shape.clone()));
+    let unlisted = shown.iter().skip(request.count).map(|pattern| &pattern.all.shape);
+    let short = unlisted.filter(|text| text.len() <= UNLISTED_PATTERN_BYTES_MAX);
+    result.unlisted = short.take(UNLISTED_PATTERNS_MAX).cloned().collect();
+    let unlisted_bytes: usize = result.unlisted.iter().map(|text| text.len()).sum();
     shown.truncate(request.count);
     shown.shrink_to_fit();
     for memory in &mut progress.memory {
-        memory.shrink_to(shown.iter().map(pattern_bytes).sum::<usize>() as u64);
+        memory.shrink_to((shown.iter().map(pattern_bytes).sum::<usize>() + unlisted_bytes) as u64);
     }
     result.memory.append(&mut progress.memory);
     result.patterns = shown.iter().map(facts).collect();
@@ -159,6 +172,7 @@ fn facts(JoinedPattern { all, shapes }: &JoinedPattern) -> PatternFacts {
         pattern: display_shape(&all.shape),
         shapes: listed.map(|(shape, count)| (display_shape(shape), *count)).collect(),
         shape_count: shapes.len(),
+        has_spaced_variables: has_spaced_variables(&all.shape, shapes.iter().map(|(shape, _)| &**shape)),
         count: all.count(),
         example: "".into(),
         record: None,

@@ -22,7 +22,7 @@ use executor::scanning::{
     CountedPattern, JoinedPattern, PatternCell, PatternGrouping, ScanResult, count_patterns, join_patterns,
 };
 use insights::grid::CELLS;
-use insights::query_text::{for_service, for_texts, shape_texts};
+use insights::query_text::{FoldedShape, excluded_texts, for_service, for_texts, shape_texts, without};
 use model::{Level, Record, Signal, TimeRange};
 use record_store::Snapshot;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
@@ -365,17 +365,15 @@ fn sample(
     // The query searches for the fixed words of the pattern, which other patterns may contain too. Such a pattern is
     // excluded by its own words, unless that would also exclude records of this one.
     let others = candidate.all.iter().filter(|other| !std::ptr::eq(*other, candidate.pattern));
-    let similar: Vec<&JoinedPattern> =
-        others.filter(|other| other.shapes.iter().any(|(shape, _)| contains_all(shape, &texts))).collect();
-    let excluded = similar.iter().map(|other| shape_texts(&other.all.shape));
-    let excluded: Vec<Vec<String>> =
-        excluded.filter(|texts| !shapes.iter().any(|shape| contains_all(shape, texts))).take(EXCLUDED_MAX).collect();
+    let similar: Vec<&JoinedPattern> = others
+        .filter(|other| other.shapes.iter().any(|(shape, _)| FoldedShape::new(shape).contains_all(&texts)))
+        .collect();
+    let own_shapes: Vec<&str> = shapes.iter().copied().collect();
+    let excluded = excluded_texts(&own_shapes, similar.iter().map(|other| &*other.all.shape), EXCLUDED_MAX);
     let before = TimeRange { start: context.window().start, end: during.start };
     let mut splitter = Splitter::new();
-    let in_field = |field: &str| {
-        let excluded = excluded.iter().map(|texts| format!(" NOT ({})", for_texts(field, texts)));
-        format!("{of_service} {TROUBLE} {}{}", for_texts(field, &texts), excluded.collect::<String>())
-    };
+    let in_field =
+        |field: &str| format!("{of_service} {TROUBLE} {}{}", for_texts(field, &texts), without(field, &excluded));
     // A record may have no body, and a search in a map or list does not see its text form.
     let queries = [in_field("body"), in_field("message"), format!("{of_service} {TROUBLE}")];
     let mut found =
@@ -436,12 +434,6 @@ fn fetch_by_shape(
         let text = record.message();
         shapes.contains(splitter.split(&text).map_or(&*text, |split| split.shape))
     }))
-}
-
-/// Whether the shape contains every text, ignoring case and the shape's spacing.
-fn contains_all(shape: &str, texts: &[String]) -> bool {
-    let shape = shape.to_lowercase().split_whitespace().collect::<Vec<_>>().join(" ");
-    texts.iter().all(|text| shape.contains(&text.to_lowercase()))
 }
 
 /// The last part of a range, of at most this length. Its start moves in steps of an eighth of that.

@@ -1,5 +1,9 @@
 //! Writes queries in the search language, as a person would, so that every fact can be looked up.
 
+mod pattern;
+
+pub use pattern::{FoldedShape, PatternSearches, Variables, excluded_texts, for_patterns, without};
+
 use model::UNNAMED_SERVICE;
 use model::limits::REGEX_BYTES_MAX;
 use text_index::PLACEHOLDER;

@@ -5,9 +5,10 @@
 //! 1. A token is a value if it has a variable, is a path or a dotted name, or is a day, a month or a unit of size. Values in a row
 //!    are one. Shapes with the same words and values are joined.
 //! 2. Patterns that differ in one token, not the first, are joined if two words remain, and if there are [`VARIANTS_MIN`] of them
-//!    or one has a value there.
+//!    or one has a value there. If only one word remains, it takes a value and [`SHORT_VARIANTS_MIN`] of them.
 //!
-//! Always true: a pattern with one shape is that shape, and each fixed text of a pattern is in all of its shapes.
+//! Always true: no two patterns have the same text, a pattern with one shape is that shape, and
+//! each fixed text of a pattern is in all of its shapes.
 //!
 //! Start at [`join_shapes`].
 
@@ -18,8 +19,10 @@ use std::ops::Range;
 
 /// Fewer different words in one place are more likely different messages: `started`, `stopped`.
 const VARIANTS_MIN: usize = 4;
-/// The words that must remain in a pattern.
+/// A pattern with fewer words says little: `payment <_>` would hide `payment failed`.
 const WORDS_MIN: usize = 2;
+/// This many are the values of one statement even then, as in `Adding <_>`.
+const SHORT_VARIANTS_MIN: usize = 16;
 /// A shape with more tokens, such as a stack trace, is joined by the first rule only.
 const TOKENS_MAX: usize = 64;
 /// The memory that joining takes for each byte of the shapes, at most.
@@ -54,13 +57,31 @@ pub fn join_shapes(shapes: &[&str]) -> Vec<JoinedShapes> {
     for (index, members) in variants(&groups) {
         let free: Vec<usize> = members.into_iter().filter(|member| !groups[*member].1.is_empty()).collect();
         let has_value = free.iter().any(|member| groups[*member].0[index].is_none());
-        if free.len() >= if has_value { 2 } else { VARIANTS_MIN } {
+        let Some(first) = free.first().map(|member| &groups[*member].0) else { continue };
+        let is_joined = if words_beside(first, index) >= WORDS_MIN {
+            free.len() >= if has_value { 2 } else { VARIANTS_MIN }
+        } else {
+            has_value && free.len() >= SHORT_VARIANTS_MIN
+        };
+        if is_joined {
             let indexes = free.into_iter().flat_map(|member| std::mem::take(&mut groups[member].1));
             joined.push(build_pattern(shapes, indexes.collect(), Some(index)));
         }
     }
     let rest = groups.into_iter().filter(|(_, indexes)| !indexes.is_empty());
     joined.extend(rest.map(|(_, indexes)| build_pattern(shapes, indexes, None)));
+    // `Unpacking git (1.2)` and `Unpacking libc6 (2.3)` have different tokens, but can end up with one text.
+    joined.sort_unstable_by(|left, right| left.pattern.cmp(&right.pattern));
+    joined.dedup_by(|next, known| {
+        let is_same = next.pattern == known.pattern;
+        if is_same {
+            known.shapes.append(&mut next.shapes);
+        }
+        is_same
+    });
+    for group in &mut joined {
+        group.shapes.sort_unstable();
+    }
     joined.sort_unstable_by_key(|group| group.shapes[0]);
     joined
 }
@@ -84,7 +105,7 @@ fn variants(groups: &[(Tokens<'_>, Vec<usize>)]) -> Vec<(usize, Vec<usize>)> {
             .collect();
         let all = hashes.iter().fold(0, |all, hash| all ^ hash);
         let words = tokens.iter().flatten().count();
-        let indexes = (1..tokens.len()).filter(|index| words - usize::from(tokens[*index].is_some()) >= WORDS_MIN);
+        let indexes = (1..tokens.len()).filter(|index| words > usize::from(tokens[*index].is_some()));
         keys.extend(indexes.map(|index| (all ^ hashes[index], index, member)));
     }
     keys.sort_unstable();
@@ -101,6 +122,11 @@ fn variants(groups: &[(Tokens<'_>, Vec<usize>)]) -> Vec<(usize, Vec<usize>)> {
     }
     sets.sort_unstable_by_key(|(index, members)| (std::cmp::Reverse(members.len()), members[0], *index));
     sets
+}
+
+/// Counts the words in all other places.
+fn words_beside(tokens: &Tokens<'_>, index: usize) -> usize {
+    tokens.iter().flatten().count() - usize::from(tokens[index].is_some())
 }
 
 fn is_separator(character: char) -> bool {

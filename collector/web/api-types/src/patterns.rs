@@ -27,6 +27,9 @@ pub struct Pattern<'a, R = Value> {
     /// The newest message with this pattern.
     pub example: Cow<'a, str>,
     pub pattern: Cow<'a, str>,
+    /// Narrows the request's search to the records of this pattern.
+    #[serde(default)]
+    pub q: String,
     /// The record of that message.
     pub record: Option<R>,
     /// How many shapes the pattern joins.

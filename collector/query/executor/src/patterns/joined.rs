@@ -80,6 +80,13 @@ pub fn group_shapes(shapes: &[&str], guard: &QueryGuard) -> Vec<JoinedShapes> {
         .collect()
 }
 
+/// Whether a variable of a pattern stands for white space in one of its shapes, as in `at <_>` and `at Fri Jun <_>`.
+pub fn has_spaced_variables<'a>(pattern: &str, mut shapes: impl Iterator<Item = &'a str>) -> bool {
+    let count_spaces = |text: &str| text.matches(char::is_whitespace).count();
+    let fixed_spaces = count_spaces(pattern);
+    shapes.any(|shape| count_spaces(shape) != fixed_spaces)
+}
+
 impl CountedPattern {
     /// Adds other records. The cells are then out of order.
     fn append(&mut self, mut other: CountedPattern) {

@@ -46,6 +46,14 @@ fn messages_that_differ_in_their_first_word_or_in_half_of_their_words_stay_apart
     }
 }
 
+#[test]
+fn one_word_with_a_value_takes_in_many_names_but_not_a_few() {
+    let lines: Vec<String> = ('a'..='o').map(|name| format!("Adding {name}")).collect();
+    let lines: Vec<&str> = ["Adding x1"].into_iter().chain(lines.iter().map(String::as_str)).collect();
+    check(&lines[..3], &["Adding <_>", "Adding a", "Adding b"]);
+    check(&lines, &["Adding <_>"]);
+}
+
 proptest! {
     #![proptest_config(testkit::random_cases::costly_cases(256))]
 

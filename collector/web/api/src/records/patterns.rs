@@ -12,6 +12,7 @@ use api_core::response::BufferedResponse;
 use api_core::state::Routes;
 use api_types::patterns::{Pattern, Patterns, Shape};
 use executor::{PatternFacts, PatternsRequest};
+use insights::query_text::for_patterns;
 use model::{Signal, TimeStep};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -64,22 +65,25 @@ fn patterns(ctx: &QueryContext<'_>, params: PatternsParams) -> Result<BufferedRe
     let response = executor::patterns(&ctx.snapshot(), &request, ctx.guard)?;
     let mut effort = ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work));
     effort.cut_short.sampled = ctx.is_sampled(&request.filter, range);
+    let field = if present.signal == Signal::Logs { "message" } else { "name" };
+    let searches = for_patterns(field, &response);
     ctx.json(&Patterns {
         bucket_starts: response.bucket_starts.iter().copied().map(Time::new).collect(),
         has_more: response.has_more,
         interval_ms: width.as_secs_f64() * 1000.0,
         matched: response.matched,
-        patterns: response.patterns.iter().map(pattern).collect(),
+        patterns: response.patterns.iter().zip(searches).map(|(facts, q)| pattern(facts, q)).collect(),
         effort,
     })
 }
 
-fn pattern(facts: &PatternFacts) -> Pattern<'_, AnyRecord<'_>> {
-    let PatternFacts { pattern, shapes, shape_count, count, example, record, trend } = facts;
+fn pattern(facts: &PatternFacts, q: String) -> Pattern<'_, AnyRecord<'_>> {
+    let PatternFacts { pattern, shapes, shape_count, count, example, record, trend, .. } = facts;
     Pattern {
         count: *count,
         example: Cow::Borrowed(example),
         pattern: Cow::Borrowed(pattern),
+        q,
         record: record.as_ref().map(render::record),
         shape_count: *shape_count,
         shapes: shapes.iter().map(|(shape, count)| Shape { count: *count, shape: Cow::Borrowed(shape) }).collect(),

@@ -1,15 +1,13 @@
 //! Turns the best documents into messages, each with the search that finds its records.
 //!
-//! A search names the fixed texts of a pattern. If another pattern of the service has those texts too, the search also gets
-//! a regular expression for the whole message.
-//!
 //! Start at [`describe`].
 
 use super::catalog::WordingCatalog;
 use super::ranking::{Candidate, Candidates};
 use super::source::{CUT_MARK, Wording};
 use basics::Timestamp;
-use insights::query_text::{for_service, for_texts, for_whole_shape, shape_texts};
+use executor::scanning::has_spaced_variables;
+use insights::query_text::{PatternSearches, Variables, for_service};
 use model::{ServiceNames, Signal};
 use std::collections::BTreeMap;
 use text_index::{PLACEHOLDER, join_shapes};
@@ -64,7 +62,7 @@ pub(super) fn describe(
             None => {
                 let shapes: Vec<&str> = wordings.iter().map(|number| &*catalog.wording(*number).text).collect();
                 // A pattern with the same texts has the same words, so it is a candidate too unless it was cut off.
-                pattern_query(group, &shapes, (!candidates.has_more).then_some(&groups))
+                pattern_query(group, &shapes, &groups, candidates)
             }
         };
         messages.push(FoundMessage {
@@ -112,30 +110,12 @@ fn group_candidates(best: &[Candidate<'_>], catalog: &WordingCatalog, services: 
     groups
 }
 
-/// `similar` has all patterns that may have the texts of this one, if those are known.
-fn pattern_query(pattern: &Group, shapes: &[&str], similar: Option<&[Group]>) -> String {
-    let texts = shape_texts(&pattern.text);
-    let mut query = format!("{} {}", for_service(&pattern.service), for_texts("message", &texts));
-    let folded: Vec<String> = texts.iter().map(|text| fold(text)).collect();
-    let is_unique = similar.is_some_and(|groups| {
-        let others = groups.iter().filter(|other| other.service == pattern.service && other.ranks != pattern.ranks);
-        !others.map(|other| fold(&other.text)).any(|other| folded.iter().all(|text| other.contains(text)))
-    });
-    if is_unique {
-        return query;
-    }
-    let token_count = pattern.text.split_whitespace().count();
-    let has_long_variables = shapes
-        .iter()
-        .any(|shape| shape.ends_with(&String::from_iter(CUT_MARK)) || shape.split_whitespace().count() != token_count);
-    let variable = if has_long_variables { "(?s:.*)" } else { r"\S*" };
-    if let Some(condition) = for_whole_shape("message", &pattern.text, variable) {
-        query.extend([" ", &condition]);
-    }
-    query
-}
-
-/// Ignores case and the amount of white space, as a phrase does.
-fn fold(text: &str) -> String {
-    text.split_whitespace().collect::<Vec<_>>().join(" ").to_lowercase()
+fn pattern_query(pattern: &Group, shapes: &[&str], groups: &[Group], candidates: &Candidates<'_>) -> String {
+    let of_service = groups.iter().filter(|other| other.service == pattern.service);
+    let mut searches = PatternSearches::new("message", of_service.map(|other| &*other.text));
+    searches.has_more = candidates.has_more;
+    let is_cut = shapes.iter().any(|shape| shape.ends_with(&String::from_iter(CUT_MARK)));
+    let has_long_variables = is_cut || has_spaced_variables(&pattern.text, shapes.iter().copied());
+    let variables = if has_long_variables { Variables::Texts } else { Variables::Words };
+    format!("{} {}", for_service(&pattern.service), searches.query(&pattern.text, shapes, variables))
 }

@@ -146,6 +146,18 @@ fn the_search_of_a_message_leaves_out_longer_messages_with_its_words() {
 }
 
 #[test]
+fn a_variable_of_several_words_does_not_let_a_search_find_a_longer_message() {
+    let mut logs = Logs::new();
+    let lines = ["Unpacking libc6 (1.2-3) ...", "Unpacking x11 v2 (1.2) ...", "Unpacking libz1 (2.5) over (2.4) ..."];
+    logs.append_lines("apt", lines);
+    let result = logs.search_in(None, "unpacking");
+    let mut counts: Vec<_> =
+        result.messages.iter().map(|message| (message.count, logs.records(message).len())).collect();
+    counts.sort_unstable();
+    assert_eq!(counts, [(1, 1), (2, 2)], "{:?}", result.messages);
+}
+
+#[test]
 fn a_pattern_is_found_by_a_word_that_it_hides_and_counts_its_later_shapes() {
     let mut logs = Logs::new();
     logs.append_lines("web", distinct_lines(0..200));

@@ -5968,6 +5968,11 @@ export interface components {
             /** @description The newest message with this pattern. */
             example: string;
             pattern: string;
+            /**
+             * @description Narrows the request's search to the records of this pattern.
+             * @default
+             */
+            q: string;
             /** @description The record of that message. */
             record: components["schemas"]["AnyRecord"] | null;
             /**

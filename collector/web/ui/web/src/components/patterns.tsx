@@ -121,7 +121,7 @@ export function Patterns({ q, range, of, begun, to, onNewPatterns }: Listed) {
                     : 'new'
             }
           >
-            <a href={to(and(q, ofPattern(pattern.pattern)))} title={plain(pattern.example).slice(0, 400)}>
+            <a href={to(and(q, pattern.q))} title={plain(pattern.example).slice(0, 400)}>
               {patternText(pattern.pattern)}
             </a>
             <span>

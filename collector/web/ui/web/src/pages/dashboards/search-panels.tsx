@@ -13,7 +13,7 @@ import { Table } from '../../components/table';
 import { VolumeChart } from '../../components/volume-chart';
 import { histogram, params, spansOverTime, type Counts } from '../../lib/counts';
 import { sign } from '../../lib/levels';
-import { and, ofPattern } from '../../lib/query-syntax';
+import { and } from '../../lib/query-syntax';
 import { width } from '../../lib/scale';
 import { colourOf } from '../../lib/services';
 import { searchTraces, type Span } from '../../lib/spans';
@@ -174,9 +174,9 @@ function Patterns(props: PanelProps) {
       draw={({ patterns, has_more }) => (
         <>
           <ol class="entries">
-            {patterns.map(({ pattern, trend, count: records, record }) => (
+            {patterns.map(({ pattern, q, trend, count: records, record }) => (
               <li key={pattern} class={sign(record?.level)?.kind}>
-                <a href={hrefWith({ q: and(panel.query, ofPattern(pattern)) })}>
+                <a href={hrefWith({ q: and(panel.query, q) })}>
                   <span>{patternText(pattern).slice(0, 1000)}</span>
                   <Line values={trend} />
                   <em>{count(records)}</em>
