@@ -3,6 +3,11 @@
 catalogue! {
     subject: "search";
 
+    conflicting_values(field) {
+        en: "a record has only one {field}, so this search never matches; for either value, write {field} in (a, b)",
+        ko: "레코드의 {field} 값은 하나뿐이라 이 검색은 아무것도 찾지 못합니다. 여러 값 중 하나를 찾으려면 {field} in (a, b)처럼 쓰세요",
+    }
+
     unknown_level(levels) {
         en: "unknown level: expected one of {levels}",
         ko: "알 수 없는 레벨입니다. 사용할 수 있는 레벨: {levels}",

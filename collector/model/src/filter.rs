@@ -196,6 +196,32 @@ impl Filter {
             | Filter::Range { field, .. } => test(Some(field)),
         }
     }
+
+    /// The field of which the filter requires two values, although a record has one: `service` in `service=a service=b`.
+    pub fn conflicting_field(&self) -> Option<&Field> {
+        let Filter::And(parts) = self else { return None };
+        let mut required: Vec<(&Field, &str)> = Vec::new();
+        for part in parts {
+            if let Some(field) = part.conflicting_field() {
+                return Some(field);
+            }
+            let Filter::Equals { field, value } = part else { continue };
+            let has_one_value = match field {
+                // Any other value is a severity text, which a record has beside its level.
+                Field::Level => crate::Level::ALL.iter().any(|level| level.name() == &**value),
+                _ => matches!(field, Field::Service | Field::Record(RecordField::Kind | RecordField::Status)),
+            };
+            if !has_one_value {
+                continue;
+            }
+            match required.iter().find(|(known, _)| *known == field) {
+                Some((_, known)) if *known != &**value => return Some(field),
+                Some(_) => {}
+                None => required.push((field, value)),
+            }
+        }
+        None
+    }
 }
 
 impl Field {

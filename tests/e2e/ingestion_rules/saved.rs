@@ -91,7 +91,9 @@ fn only_an_admin_saves_rules_and_they_apply_to_one_tenant() {
     let process = start_ready(&ProcessPlan { more_yaml, ..ProcessPlan::in_dir(dir.path()) });
     let add = format!("{SAVED}/add");
     assert_eq!(call(&process, &member, &add, &json!({ "rules": DROP_NOISE })).0, 403);
-    for refused in [&DROP_NOISE.replace("steps", "tenants: [shop, bank], steps"), "rules: []", "rules: ["] {
+    let of_two_tenants = DROP_NOISE.replace("steps", "tenants: [shop, bank], steps");
+    let never_matching = DROP_NOISE.replace("heartbeat", "level=error level=info");
+    for refused in [&of_two_tenants, &never_matching, "rules: []", "rules: ["] {
         assert_eq!(call(&process, &admin, &add, &json!({ "rules": refused })).0, 400, "{refused}");
     }
     let (_, saved) = call(&process, &admin, &add, &json!({ "rules": DROP_NOISE }));

@@ -98,6 +98,15 @@ fn a_threshold_that_a_count_or_a_duration_cannot_cross_is_refused() {
 }
 
 #[test]
+fn a_search_for_two_levels_or_services_at_once_is_refused() {
+    assert!(with("q", json!("level=error timeout level=info")).unwrap_err().contains("only one level"));
+    assert!(with("q", json!("service=a service=b")).unwrap_err().contains("only one service"));
+    for q in ["level=error OR level=info", "level=error level=err", "tag=a tag=b", "service=a NOT service=b"] {
+        with("q", json!(q)).unwrap();
+    }
+}
+
+#[test]
 fn a_rule_that_is_saved_again_unchanged_stays_the_same() {
     let promql = json!({ "name": "a", "signal": "metrics", "q": "a / b{c=\"d\"}", "below": 0.5, "unit": "cores", "environment": "qa" });
     for rule in [checked(promql), with("service", json!("pay")), with("for_minutes", json!(3))].map(Result::unwrap) {

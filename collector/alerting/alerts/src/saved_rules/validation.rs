@@ -167,8 +167,11 @@ fn check_search(rule: &mut SavedRule, present: Present) -> Result<(), ApiError> 
     if q.len() > SAVED_RULE_QUERY_BYTES_MAX || search_lang::regex_bytes(q, present) > SAVED_RULE_REGEX_BYTES_MAX {
         return Err(ApiError::parameter("q", wording::alerting::rule_query_too_large()));
     }
-    let (_, pipes) = search_lang::parse_pipeline(q, present)
+    let (filter, pipes) = search_lang::parse_pipeline(q, present)
         .map_err(|error| ApiError::new(error.class(), error.message).in_query(error.span, error.suggestion))?;
+    if let Some(field) = filter.conflicting_field() {
+        return Err(ApiError::parameter("q", wording::search::conflicting_values(field.column_name())));
+    }
     match measured_function(&pipes)? {
         None | Some(StatFunction::Count(_) | StatFunction::CountDistinct(_) | StatFunction::Rate) => {
             rule.threshold.unit = ThresholdUnit::Number;

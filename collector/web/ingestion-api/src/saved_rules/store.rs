@@ -70,6 +70,9 @@ impl RuleSet {
             let message = wording::ingestion::saved_rule_for_other_tenant(tenant, other);
             return Err(ApiError::parameter("rules", message));
         }
+        if let Some(field) = compiled.iter().find_map(|rule| rule.filter.conflicting_field()) {
+            return Err(ApiError::parameter("rules", wording::search::conflicting_values(field.column_name())));
+        }
         let mut names: Vec<String> = compiled.iter().map(|rule| rule.name.to_string()).collect();
         // A rule for both signals is compiled twice.
         names.dedup();
