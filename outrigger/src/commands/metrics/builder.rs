@@ -6,6 +6,8 @@ use crate::client::queries::get;
 use crate::failure::Failure;
 use serde_json::Value;
 
+/// The window of a rate. It covers the step, so that no increase falls between two points of a long range.
+const WINDOW: &str = "5m + step()";
 /// Gauges with these words in their names are averaged, since their sum means nothing.
 const AVERAGED: [&str; 7] = ["_ratio", "_percent", "utilization", "_celsius", "_age_", "_timestamp_", "_time_seconds"];
 
@@ -38,7 +40,7 @@ pub(super) async fn query(
 /// The query for p50, p95 and p99 of all series together, if `query` is only the name of a histogram.
 pub(super) async fn percentiles(connection: &Connection, query: &str) -> Result<Option<String>, Failure> {
     let is_histogram = is_name(query) && metric_type(connection, query).await? == "histogram";
-    let buckets = format!("sum by (le) (rate({query}_bucket[5m]))");
+    let buckets = format!("sum by (le) (rate({query}_bucket[{WINDOW}]))");
     Ok(is_histogram.then(|| format!("histogram_quantiles({buckets}, \"quantile\", {})", SHARES.join(", "))))
 }
 
@@ -54,7 +56,8 @@ async fn metric_type(connection: &Connection, name: &str) -> Result<String, Fail
 
 fn written(name: &str, kind: &str, matchers: &[String], by: &[String]) -> String {
     let filter = if matchers.is_empty() { String::new() } else { format!("{{{}}}", matchers.join(", ")) };
-    let rate = |suffix: &str, labels: &[String]| format!("sum{}(rate({name}{suffix}{filter}[5m]))", by_clause(labels));
+    let rate =
+        |suffix: &str, labels: &[String]| format!("sum{}(rate({name}{suffix}{filter}[{WINDOW}]))", by_clause(labels));
     match kind {
         "histogram" => format!("histogram_quantile(0.95, {})", rate("_bucket", &[by, &["le".to_owned()]].concat())),
         "summary" => format!("{} / {}", rate("_sum", by), rate("_count", by)),

@@ -7,9 +7,13 @@ fn check(name: &str, kind: &str, want: &str) {
 
 #[test]
 fn each_type_gets_its_function() {
-    check("cpu_seconds_total", "counter", r#"sum by (job) (rate(cpu_seconds_total{mode!="idle"}[5m]))"#);
-    check("sent_total", "", r#"sum by (job) (rate(sent_total{mode!="idle"}[5m]))"#);
-    check("took", "histogram", r#"histogram_quantile(0.95, sum by (job, le) (rate(took_bucket{mode!="idle"}[5m])))"#);
+    check("cpu_seconds_total", "counter", r#"sum by (job) (rate(cpu_seconds_total{mode!="idle"}[5m + step()]))"#);
+    check("sent_total", "", r#"sum by (job) (rate(sent_total{mode!="idle"}[5m + step()]))"#);
+    check(
+        "took",
+        "histogram",
+        r#"histogram_quantile(0.95, sum by (job, le) (rate(took_bucket{mode!="idle"}[5m + step()])))"#,
+    );
     check("threads_count", "gauge", r#"sum by (job) (threads_count{mode!="idle"})"#);
     check("disk_ratio", "gauge", r#"avg by (job) (disk_ratio{mode!="idle"})"#);
 }

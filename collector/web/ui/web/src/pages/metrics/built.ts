@@ -1,5 +1,5 @@
 // Writes the PromQL for a metric that is filtered and split by labels, and recognises such a query. The query is the builder's only state.
-// The defaults are those of `outrigger metrics --where --by`, except that a histogram opens as a heatmap, and windows follow the step.
+// The defaults are those of `outrigger metrics --where --by`, except that a histogram opens as a heatmap.
 import { followingStep } from '../../lib/histogram-queries';
 
 export interface Metric {
