@@ -101,6 +101,15 @@ test('the id of a trace leads to the trace, wherever it is pasted', async () => 
   await context.close();
 });
 
+test('a link whose range or zone cannot be read says so', async () => {
+  const { page, context } = await open(browser, '/ui/logs?since=banana&tz=Mars/Olympus&q=error');
+  const notice = page.getByRole('alert').filter({ hasText: 'since=banana, tz=Mars/Olympus' });
+  await notice.getByRole('button', { name: 'Close' }).click();
+  await notice.waitFor({ state: 'detached' });
+  expect(new URL(page.url()).search).toBe('?q=error');
+  await context.close();
+});
+
 test('a typo in a trace query gets a suggestion', async () => {
   const { page, context } = await open(browser, '/ui/traces?since=15m&q=service%3Achekout');
   await page.getByRole('link', { name: 'service:checkout' }).click();
@@ -176,19 +185,19 @@ test('every query error is translated in the Korean UI', async () => {
       (raw ? text : text.replace(/\\(["\\])/g, '$1')).replace(/[«»]/g, ''),
     ),
   );
-  const shown = new Set<string>();
+  const shown = new Map<string, string>();
   const tell = async (path: string, q: string) => {
     const response = (await (await fetch(`${WEB}${path}?${new URLSearchParams({ q, limit: '1' })}`)).json()) as {
       error?: { message: string; wording?: { ko: string }; parameter?: string };
     };
-    if (response.error?.parameter === 'q') shown.add(response.error.wording?.ko ?? response.error.message);
+    if (response.error?.parameter === 'q') shown.set(response.error.message, response.error.wording?.ko ?? '');
   };
   for (const q of queries)
     await Promise.all(
       ['/api/v1/logs/search', '/api/v1/logs/query', '/api/v1/spans/search'].map((path) => tell(path, q)),
     );
   expect(shown.size).toBeGreaterThan(50);
-  expect([...shown].filter((message) => !/[가-힣]/.test(message))).toEqual([]);
+  expect([...shown].filter(([english, korean]) => korean === english || !/[가-힣]/.test(korean))).toEqual([]);
   const { page, context } = await open(browser, '/ui/logs?q=a%20OR', { language: 'ko' });
   await page.getByText('OR 뒤에 조건이 없습니다').waitFor();
   await context.close();

@@ -143,6 +143,10 @@ test('lines that arrive between the search of an empty store and the tail are sh
   // The range advances after 30 seconds, which must not be what brings them.
   await page.locator('.log').getByText('first 2').waitFor({ timeout: 20_000 });
   await expectAll(page, 3);
+  await page
+    .locator('.notes')
+    .getByText(/^Counted until \d\d:\d\d:\d\d$/)
+    .waitFor();
 });
 
 test('no line is lost or doubled by wrong clocks, a refresh, a broken connection or a restart', async () => {

@@ -3,8 +3,8 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { spelled } from '../frame/figures';
 import { useKeys } from '../frame/keys';
 import { keep } from '../frame/kept';
-import { move, range, refresh, since, toMoments, toSince, widen } from '../frame/range';
-import { change } from '../frame/router';
+import { ignoredParams, move, range, refresh, since, toMoments, toSince, widen } from '../frame/range';
+import { change, param } from '../frame/router';
 import { texts } from '../frame/texts';
 import { day, isZone, minute, parse, written, zone, zoneName } from '../frame/time';
 
@@ -19,6 +19,8 @@ const text = texts({
     zone: 'Time zone',
     set: 'Apply',
     local: 'Browser time',
+    ignored: (given: string) => `The link has ${given}, which cannot be read. The page shows the range and zone above.`,
+    close: 'Close',
     invalid:
       'Enter times that exist, as 2026-12-18 03:07, 03:07 or 2026-12-18T03:07:00Z, with the start before the end.',
     last: (back: string) => (back === '1h' ? 'last hour' : `last ${spelled(back)}`),
@@ -31,6 +33,8 @@ const text = texts({
     zone: '시간대',
     set: '적용',
     local: '브라우저 시간',
+    ignored: (given: string) => `링크의 ${given} 값을 읽을 수 없어 위의 범위와 시간대로 표시합니다.`,
+    close: '닫기',
     invalid:
       '실제로 있는 날짜와 시각을 2026-12-18 03:07, 03:07 또는 2026-12-18T03:07:00Z 형식으로 입력하세요. 시작 시각은 종료 시각보다 빨라야 합니다.',
     last: (back: string) => `최근 ${spelled(back)}`,
@@ -71,8 +75,23 @@ export function TimePicker() {
         {back || (!days && !isToday) ? ', ' : ' '}
         {zoneName(zone())}
       </button>
-      {isOpen && <Times close={() => setOpen(false)} />}
+      {isOpen ? <Times close={() => setOpen(false)} /> : <IgnoredParams />}
     </div>
+  );
+}
+
+function IgnoredParams() {
+  const names = ignoredParams();
+  if (names.length === 0) return null;
+  const given = names.map((name) => `${name}=${param(name).slice(0, 40)}`);
+  const remove = () => change(Object.fromEntries(names.map((name) => [name, null])), 'replace');
+  return (
+    <p class="under-query-bar ignored-params" role="alert">
+      {text().ignored(given.join(', '))}{' '}
+      <button type="button" class="act" onClick={remove}>
+        {text().close}
+      </button>
+    </p>
   );
 }
 

@@ -5,7 +5,7 @@ import { useEffect } from 'preact/hooks';
 import { sharedSince } from '../api/client';
 import { isFile, present } from './file';
 import { change, param, path, place, type Changes } from './router';
-import { parse } from './time';
+import { isZone, parse } from './time';
 
 export interface Range {
   /** Milliseconds since 1970. */
@@ -84,6 +84,18 @@ export function range(): Range {
   if (back) return { start: newest - (distance(back) ?? 36e5), end: newest };
   const end = parse(param('end')) ?? now.value;
   return { start: Math.min(parse(param('start')) ?? end - 36e5, end - 1), end };
+}
+
+/** The parameters of the address that cannot be read, so that `range` and `zone` use a default in their place. */
+export function ignoredParams(): string[] {
+  const isReadable: Record<string, (value: string) => boolean> = {
+    since: (value) => Boolean(distance(value)),
+    start: (value) => parse(value) !== null,
+    end: (value) => parse(value) !== null,
+    tz: isZone,
+  };
+  const given = Object.entries(isReadable).filter(([name]) => param(name) !== '');
+  return given.filter(([name, check]) => !check(param(name))).map(([name]) => name);
 }
 
 /** The changes of the address that make a range. */

@@ -158,6 +158,7 @@ export default function Logs() {
               begun={begun ?? query.range.end}
               finding={patterns[0]}
               isOld={isOld}
+              isLive={isLive}
               onNewPatterns={setHasNews}
             />
           </div>

@@ -1,9 +1,11 @@
 // Beside the records: the patterns of their messages, new ones first, and the values of fields with their counts.
 import { hrefWith } from '../../frame/router';
+import { clock } from '../../frame/time';
 import { Facets } from '../../components/facets';
 import { sharedByAll, type NewPattern } from '../../lib/findings';
 import { Patterns } from '../../components/patterns';
 import type { Query } from './calls';
+import { text } from './texts';
 
 interface Noted {
   query: Query;
@@ -14,13 +16,16 @@ interface Noted {
   finding: NewPattern | undefined;
   /** They belong to an earlier search. */
   isOld: boolean;
+  /** The list goes on beyond the end of the range. */
+  isLive: boolean;
   /** Hears whether a warning or an error is new. */
   onNewPatterns: (hasNews: boolean) => void;
 }
 
-export function Notes({ query, of, begun, finding, isOld, onNewPatterns }: Noted) {
+export function Notes({ query, of, begun, finding, isOld, isLive, onNewPatterns }: Noted) {
   return (
     <aside class={isOld ? 'notes late' : 'notes'}>
+      {isLive && <p class="remark">{text().countedUntil(clock(query.range.end))}</p>}
       <Patterns
         {...query}
         to={(q) => hrefWith({ q, open: null })}

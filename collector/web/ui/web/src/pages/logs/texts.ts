@@ -38,6 +38,7 @@ export const text = texts({
     deployed: (what: string) => `${what} deployed`,
     arrived: (count: string) => `${count} new`,
     following: 'streaming',
+    countedUntil: (time: string) => `Counted until ${time}`,
     reconnecting: 'connection lost, reconnecting',
     paused: 'paused',
     missed: (count: string) =>
@@ -90,6 +91,7 @@ export const text = texts({
     deployed: (what: string) => `${what} 배포`,
     arrived: (count: string) => `새 레코드 ${count}건`,
     following: '실시간 표시 중',
+    countedUntil: (time: string) => `${time}까지 집계`,
     reconnecting: '연결이 끊겨 다시 연결 중',
     paused: '일시 정지됨',
     missed: (count: string) =>
