@@ -24,6 +24,9 @@ pub(super) const ZIG_WRAPPER: &str = "packaging/zig.sh";
 pub(super) const CC_WRAPPER: &str = "packaging/cc.sh";
 /// Keeps local paths and unused code out of OpenSSL.
 const OPENSSL_WRAPPER: &str = "packaging/openssl.sh";
+/// Inlines only small functions: LLVM's limits at level 2 are 225, and 325 with `#[inline]`. Unlike level "s", this still
+/// unrolls and vectorises loops.
+const INLINING: [&str; 2] = ["-Cllvm-args=-inlinedefault-threshold=50", "-Cllvm-args=-inlinehint-threshold=150"];
 /// The features of the package `outrigger` in a release.
 pub(super) const FEATURES: &str = "kafka-static";
 /// Each shell with the usual name of its completion file.
@@ -60,6 +63,7 @@ pub(super) fn build(release: &Release<'_>, architecture: &Architecture) -> Resul
     let rustc = files::output(files::program(&toolchain.join("bin/rustc")).arg("-vV"))?;
     let commit = rustc.lines().find_map(|line| line.strip_prefix("commit-hash: ")).unwrap_or_default();
     rust_flags.push(format!("--remap-path-prefix={}=/rustc/{commit}", standard_library.display()));
+    rust_flags.extend(INLINING.map(str::to_string));
     let c_flags: Vec<String> = flags("-ffile-prefix-map").iter().map(|flag| format!("'{flag}'")).collect();
     let path = format!("{}/bin:{}", toolchain.display(), std::env::var("PATH").unwrap_or_default());
 
