@@ -47,12 +47,7 @@ type Tokens<'a> = Vec<Option<&'a str>>;
 
 /// Joins distinct shapes. The patterns are in the order of their first shapes; which are joined does not depend on that order.
 pub fn join_shapes(shapes: &[&str]) -> Vec<JoinedShapes> {
-    let mut by_tokens: HashMap<Tokens<'_>, Vec<usize>> = HashMap::new();
-    for (index, shape) in shapes.iter().enumerate() {
-        by_tokens.entry(shape_tokens(shape).into_iter().map(|(_, token)| token).collect()).or_default().push(index);
-    }
-    let mut groups: Vec<(Tokens<'_>, Vec<usize>)> = by_tokens.into_iter().collect();
-    groups.sort_unstable();
+    let mut groups = group_by_tokens(shapes);
     let mut joined = Vec::new();
     for (index, members) in variants(&groups) {
         let free: Vec<usize> = members.into_iter().filter(|member| !groups[*member].1.is_empty()).collect();
@@ -70,7 +65,8 @@ pub fn join_shapes(shapes: &[&str]) -> Vec<JoinedShapes> {
     }
     let rest = groups.into_iter().filter(|(_, indexes)| !indexes.is_empty());
     joined.extend(rest.map(|(_, indexes)| build_pattern(shapes, indexes, None)));
-    // `Unpacking git (1.2)` and `Unpacking libc6 (2.3)` have different tokens, but can end up with one text.
+    let mut joined = join_again(&joined);
+    // A placeholder may also stand for separators, so patterns with different tokens can end up with one text.
     joined.sort_unstable_by(|left, right| left.pattern.cmp(&right.pattern));
     joined.dedup_by(|next, known| {
         let is_same = next.pattern == known.pattern;
@@ -83,6 +79,29 @@ pub fn join_shapes(shapes: &[&str]) -> Vec<JoinedShapes> {
         group.shapes.sort_unstable();
     }
     joined.sort_unstable_by_key(|group| group.shapes[0]);
+    joined
+}
+
+/// The indexes of the texts that have the same tokens, sorted by these.
+fn group_by_tokens<'a>(texts: &[&'a str]) -> Vec<(Tokens<'a>, Vec<usize>)> {
+    let mut by_tokens: HashMap<Tokens<'_>, Vec<usize>> = HashMap::new();
+    for (index, text) in texts.iter().enumerate() {
+        by_tokens.entry(shape_tokens(text).into_iter().map(|(_, token)| token).collect()).or_default().push(index);
+    }
+    let mut groups: Vec<(Tokens<'_>, Vec<usize>)> = by_tokens.into_iter().collect();
+    groups.sort_unstable();
+    groups
+}
+
+/// Applies the first rule to patterns. The second one turns the name in `set up git (1.2)` into a value, and values in a
+/// row are one, so the pattern then has the tokens of `set up libc6 (2.3)`.
+fn join_again(patterns: &[JoinedShapes]) -> Vec<JoinedShapes> {
+    let texts: Vec<&str> = patterns.iter().map(|group| &*group.pattern).collect();
+    let mut joined = Vec::new();
+    for (_, members) in group_by_tokens(&texts) {
+        let shapes = members.iter().flat_map(|member| &patterns[*member].shapes).copied().collect();
+        joined.push(JoinedShapes { shapes, ..build_pattern(&texts, members, None) });
+    }
     joined
 }
 

@@ -47,6 +47,13 @@ fn messages_that_differ_in_their_first_word_or_in_half_of_their_words_stay_apart
 }
 
 #[test]
+fn a_name_before_a_value_joins_two_values_in_a_row() {
+    let names = ["git", "curl", "make", "cmake", "libc6:amd64"];
+    let lines = names.map(|name| format!("set up {name} (1.2) now"));
+    check(&lines.each_ref().map(String::as_str), &["set up <_>) now"]);
+}
+
+#[test]
 fn one_word_with_a_value_takes_in_many_names_but_not_a_few() {
     let lines: Vec<String> = ('a'..='o').map(|name| format!("Adding {name}")).collect();
     let lines: Vec<&str> = ["Adding x1"].into_iter().chain(lines.iter().map(String::as_str)).collect();
