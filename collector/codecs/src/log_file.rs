@@ -1,6 +1,6 @@
 //! The bytes of a log file, translated into OTLP log records.
 //!
-//! A wrapper of a container runtime, of Compose, of journald or of syslog is opened first. The [`Layout`] of each writer is
+//! A wrapper of a container runtime, of Compose, of kubectl, of journald or of syslog is opened first. The [`Layout`] of each writer is
 //! learned from its first lines. Then the lines of one record are joined ([`record`]).
 //!
 //! Always true:
@@ -13,6 +13,7 @@
 mod compose;
 mod entry;
 mod journal;
+mod kubectl;
 mod multiline;
 mod origin;
 mod record;
@@ -65,6 +66,7 @@ pub struct LogFile {
     /// The first has the lines without a wrapper, and a container's standard output.
     writers: Vec<Writer>,
     prefixes: compose::Prefixes,
+    stamps: kubectl::Stamps,
     columns: w3c::Columns,
     fallback: Fallback,
     timed_lines: u64,
@@ -121,13 +123,15 @@ impl Counts {
     }
 }
 
-/// One of the streams that a file interleaves: standard output, standard error, or a container of Compose.
+/// One of the streams that a file interleaves: standard output, standard error, or a container of Compose or of a pod.
 #[derive(Debug)]
 struct Writer {
     name: String,
     layout: Layout,
     /// The pieces so far of a line that a container runtime has split, and the offset of the first.
     pieces: Option<(Entry, u64)>,
+    /// Decodes those pieces as one text, because a runtime may cut within a character.
+    decoder: Option<encoding_rs::Decoder>,
     /// Earlier pieces of that line have become a record.
     is_within_partial_line: bool,
     /// The record that further lines may continue.
@@ -162,11 +166,22 @@ impl Writer {
             name: name.to_owned(),
             layout,
             pieces: None,
+            decoder: None,
             is_within_partial_line: false,
             pending: None,
             has_times: false,
             is_busy: false,
         }
+    }
+
+    /// The text of the next piece of a line, and whether some of its bytes were replaced. The start of a character is held back.
+    fn decode_piece(&mut self, bytes: &[u8], piece: Piece, encoding: &'static Encoding) -> (String, bool) {
+        let mut decoder = self.decoder.take().unwrap_or_else(|| encoding.new_decoder_without_bom_handling());
+        let capacity = decoder.max_utf8_buffer_length(bytes.len()).expect("a line is far shorter than usize::MAX");
+        let mut text = String::with_capacity(capacity);
+        let (_, _, has_replaced) = decoder.decode_to_string(bytes, &mut text, !piece.has_later);
+        self.decoder = piece.has_later.then_some(decoder);
+        (text, has_replaced)
     }
 }
 
@@ -182,6 +197,7 @@ impl LogFile {
             writers: vec![Writer::new("", &settings)],
             settings,
             prefixes: compose::Prefixes::default(),
+            stamps: kubectl::Stamps::default(),
             columns: w3c::Columns::default(),
             fallback: Fallback::Unknown,
             timed_lines: 0,
@@ -295,8 +311,13 @@ impl LogFile {
             self.push(b"\n", out);
             self.unfinished.1 -= 1;
         }
-        let unended: Vec<_> = self.writers.iter_mut().filter_map(|writer| writer.pieces.take()).collect();
-        for (entry, offset) in unended {
+        let encoding = self.settings.encoding.unwrap_or(encoding_rs::UTF_8);
+        for index in 0..self.writers.len() {
+            let writer = self.writer(index);
+            let Some((mut entry, offset)) = writer.pieces.take() else { continue };
+            let (held_back, has_replaced) = writer.decode_piece(&[], Piece::WHOLE, encoding);
+            entry.text += &held_back;
+            self.counts.undecodable += u64::from(has_replaced);
             self.add(entry, offset, out);
         }
         self.flush(out);
@@ -338,7 +359,8 @@ impl LogFile {
         // A file that was truncated under its writer begins with zeros.
         let line = line.trim_end_matches(['\n', '\r']).trim_start_matches(['\0', '\u{feff}']);
         let of_known_file = self.prefixes.open(line, written).or_else(|| self.columns.open(line));
-        of_known_file.unwrap_or_else(|| Entry::from_line(line, self.zone(), written))
+        let zone = self.zone();
+        of_known_file.unwrap_or_else(|| Entry::from_line(line, &mut self.stamps, zone, written))
     }
 
     fn observe(&mut self, entry: &Entry, written: Timestamp) {
@@ -377,8 +399,19 @@ impl LogFile {
         let mut buffer = std::mem::take(&mut self.unfinished.0);
         let offset = self.unfinished.1;
         let written = self.modified.unwrap_or(out.now());
-        let (line, has_replaced) = self.settings.decode(buffer.get(..length).unwrap_or_default());
+        let bytes = buffer.get(..length).unwrap_or_default();
+        let (line, mut has_replaced) = self.settings.decode(bytes);
         let mut entry = Entry { piece, ..self.open(&line, written) };
+        let index = self.writer_index(&entry);
+        let encoding = self.settings.encoding.unwrap_or(encoding_rs::UTF_8);
+        let writer = self.writer(index);
+        let is_partial = matches!(entry.wrapper, Wrapper::Container { is_partial: true, .. });
+        if matches!(entry.wrapper, Wrapper::Container { .. })
+            && (is_partial || writer.decoder.is_some())
+            && let Some(text) = entry::cri_bytes(bytes)
+        {
+            (entry.text, has_replaced) = writer.decode_piece(text, Piece { has_later: is_partial, ..piece }, encoding);
+        }
         buffer.drain(..length);
         self.unfinished = (buffer, offset + length as u64);
         self.counts.undecodable += u64::from(has_replaced);
@@ -387,7 +420,6 @@ impl LogFile {
             self.observe(&entry, written);
         }
 
-        let index = self.writer_index(&entry);
         let writer = self.writer(index);
         writer.is_busy = true;
         let mut first_offset = offset;
@@ -395,7 +427,6 @@ impl LogFile {
             entry = Entry { text: earlier.text + &entry.text, time: earlier.time, ..entry };
             first_offset = offset;
         }
-        let is_partial = matches!(entry.wrapper, Wrapper::Container { is_partial: true, .. });
         if is_partial && entry.text.len() < LINE_BYTES_MAX / 2 {
             writer.pieces = Some((entry, first_offset));
         } else {

@@ -28,7 +28,8 @@ use crate::otlp::schema::{
 };
 use crate::protobuf::{Fields, MessageWriter};
 use basics::Timestamp;
-use log_parser::{LineReader, access};
+use log_parser::LineReader;
+use log_parser::access::RequestLine;
 use model::{Level, Severity, Value, json};
 use std::collections::BTreeMap;
 use std::ops::{Range, RangeInclusive};
@@ -448,8 +449,8 @@ impl RequestBuilder {
         text: &str,
         attributes: impl FnOnce(&mut Attributes<'_, '_>),
     ) {
-        let access = access::parse(text);
-        let of_status = access.as_ref().map(|access| access.severity);
+        let access = RequestLine::find(text);
+        let of_status = access.and_then(|request| request.implied_severity());
         let (severity, severity_text) = match Level::parse(priority) {
             None => (of_status.unwrap_or(0), ""),
             Some(Level::Info) => of_status
@@ -462,7 +463,7 @@ impl RequestBuilder {
             if is_outranked {
                 out.text("syslog.severity", priority);
             }
-            if let Some(access) = access {
+            if let Some(access) = access.map(|request| request.fields()) {
                 for (key, value) in &access.numbers {
                     out.int(key, *value);
                 }

@@ -1,99 +1,115 @@
-//! The fields of an access log: the common and combined formats of nginx and Apache, and HAProxy's `option httplog`.
+//! Reads the lines of access logs in plain text, whichever proxy or server wrote them.
+//!
+//! All of them have a quoted request with its status beside it, so that is what [`RequestLine::find`] looks for. It allocates
+//! nothing. The text before and after the request then gives the [`fields`].
+//!
+//! Start at [`RequestLine::find`].
 
-use crate::level;
-use crate::limits::LINE_FIELDS_MAX;
-use crate::names::id_key;
+mod fields;
 
-/// The fields of a line, under the names that nginx has for most of them.
-#[derive(Debug)]
-pub struct AccessLine<'t> {
-    /// The attributes whose values are texts.
-    pub texts: Vec<(&'t str, &'t str)>,
-    /// The attributes whose values are numbers.
-    pub numbers: Vec<(&'static str, i64)>,
-    /// The severity number that its status implies.
-    pub severity: u8,
+pub use fields::AccessFields;
+
+use crate::limits::LINE_IDS_BYTES_MAX;
+use crate::{level, plain};
+
+const TRACEPARENT_BYTES: usize = 55;
+
+/// A line of an access log, divided at its request.
+#[derive(Debug, Clone, Copy)]
+pub struct RequestLine<'t> {
+    /// All text before the request. It may begin with the header of a logger.
+    before: &'t str,
+    /// The text before the time, such as `10.0.0.7 - anna`.
+    client: &'t str,
+    /// The last time in brackets before the request. Empty without one.
+    pub(crate) time: &'t str,
+    /// The text between the time and the request: APISIX's host, or all of HAProxy's figures.
+    between: &'t str,
+    request: &'t str,
+    pub(crate) status: u16,
+    /// The text after the request and its status.
+    after: &'t str,
+    is_haproxy: bool,
 }
 
-/// Reads a line; `None` if it has another format.
-pub fn parse(line: &str) -> Option<AccessLine<'_>> {
-    let (client, rest) = line.split_once(" [")?;
-    let (_, rest) = rest.split_once("] ").filter(|(time, _)| time.as_bytes().get(2) == Some(&b'/'))?;
-    let mut found = if rest.starts_with('"') { combined(client, rest) } else { haproxy(client, rest) }?;
-    found.texts.retain(|(_, value)| !matches!(*value, "" | "-"));
-    Some(found)
-}
-
-/// Reads `10.0.0.7 - anna` and `"GET / HTTP/1.1" 200 5 "referer" "agent"`. Apache may write a virtual host first.
-fn combined<'t>(client: &'t str, rest: &'t str) -> Option<AccessLine<'t>> {
-    let mut names = client.rsplit(' ');
-    let user = names.next()?;
-    let _identity = names.next()?;
-    let address = names.next()?;
-    let host = names.next().unwrap_or("");
-    let (request, rest) = quoted(rest)?;
-    let mut words = rest.splitn(3, ' ');
-    let mut found = with_status(request, level::status(words.next()?)?, words.next()?);
-    found.texts.extend([("remote_addr", address), ("remote_user", user), ("vhost", host)]);
-    if let Some((referer, rest)) = words.next().and_then(quoted) {
-        let (agent, rest) = quoted(rest).unwrap_or_default();
-        found.texts.extend([("referer", referer), ("user_agent", agent)]);
-        appended_fields(rest, &mut found.texts);
+impl<'t> RequestLine<'t> {
+    /// Looks at the first line of a text; `None` if that is no line of an access log.
+    pub fn find(text: &'t str) -> Option<RequestLine<'t>> {
+        let start = text.get(..text.floor_char_boundary(LINE_IDS_BYTES_MAX))?.find('"')?;
+        let (before, from_quote) = text.split_at_checked(start)?;
+        let before = before.strip_suffix(' ').filter(|before| !before.contains('\n'))?;
+        let from_quote = from_quote.lines().next()?;
+        let (client, time, between) = split_at_time(before).unwrap_or(("", "", before));
+        let line = RequestLine { before, client, time, between, request: "", status: 0, after: "", is_haproxy: false };
+        line.with_status_after(from_quote).or_else(|| line.with_status_before(from_quote))
     }
-    Some(found)
-}
 
-/// Reads what operators append to the combined format: pairs, and seconds with three decimals, which nginx's `$request_time` is.
-fn appended_fields<'t>(mut rest: &'t str, texts: &mut Vec<(&'t str, &'t str)>) {
-    for _ in 0..LINE_FIELDS_MAX {
-        let name = rest
-            .split_once('=')
-            .filter(|(key, _)| key.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_'));
-        let (key, written) = name.unwrap_or(("", rest));
-        let value;
-        (value, rest) = quoted(written).or_else(|| written.split_once(' ')).unwrap_or((written, ""));
-        let is_seconds =
-            matches!(value.as_bytes(), [.., b'.', _, _, _]) && value.len() < 10 && value.parse::<f64>().is_ok();
-        let key = if key.is_empty() && is_seconds { "request_time" } else { key };
-        // The ids of a trace become fields of the record itself.
-        if !key.is_empty() && id_key(key).is_none() && texts.iter().all(|(known, _)| *known != key) {
-            texts.push((key, value));
+    /// Reads `"GET / HTTP/1.1" 200 5`.
+    fn with_status_after(self, from_quote: &'t str) -> Option<RequestLine<'t>> {
+        let (request, rest) = quoted(from_quote)?;
+        let (status, after) = rest.split_once(' ').unwrap_or((rest, ""));
+        let status = level::status(status)?;
+        let follows_time = !self.time.is_empty() && !self.between.contains(' ');
+        // In a sentence, a word comes before the quote. Without a time in brackets, a dash or a number has to.
+        let last_word = self.before.rsplit(' ').next()?;
+        let follows_header = last_word == "-" || last_word.starts_with(|first: char| first.is_ascii_digit());
+        // Envoy writes dashes for a TCP connection. The common format has whatever was sent in place of a request.
+        let is_request = request.contains(" HTTP/") || request == "- - -" || self.has_common_time();
+        (is_request && (follows_time || follows_header)).then_some(RequestLine { request, status, after, ..self })
+    }
+
+    /// Reads HAProxy's `front back/web1 0/0/1/2/3 200 5 - - ---- 1/1/0/0/0 0/0` and `"GET / HTTP/1.1"`.
+    fn with_status_before(self, from_quote: &'t str) -> Option<RequestLine<'t>> {
+        let mut words = self.between.split(' ').skip(2);
+        if !self.has_common_time() || words.next()?.split('/').count() != 5 {
+            return None;
         }
-        if rest.is_empty() {
-            return;
-        }
+        // The status is -1 when there was no response.
+        let status = words.next().and_then(|status| level::status(if status == "-1" { "0" } else { status }))?;
+        let request = from_quote.trim_end().trim_matches('"');
+        Some(RequestLine { request, status, is_haproxy: true, ..self })
+    }
+
+    /// The severity number that the status implies. `None` if the line states a level.
+    pub fn implied_severity(&self) -> Option<u8> {
+        let has_failure_flags = self.response_flags().is_some_and(level::has_failure_flags);
+        let implied = level::from_status(self.status, has_failure_flags);
+        (!plain::has_level(self.before)).then_some(implied.lowest().0)
+    }
+
+    /// Envoy's reasons for a failure, or a dash. They stand where other proxies have a size.
+    pub(crate) fn response_flags(&self) -> Option<&'t str> {
+        let word = self.after.split(' ').next()?;
+        let is_flags = word.bytes().all(|byte| byte.is_ascii_alphabetic() || matches!(byte, b',' | b'-'));
+        let has_envoys_time = self.time.as_bytes().get(10) == Some(&b'T');
+        (is_flags && has_envoys_time).then_some(word)
+    }
+
+    /// The value of the header `traceparent`. No default format has it, so operators append it.
+    pub(crate) fn traceparent(&self) -> Option<&'t str> {
+        let values = self.after.split(' ').filter_map(|word| word.rsplit('=').next());
+        let mut values = values.map(|value| value.trim_matches('"'));
+        values.find(|value| value.len() == TRACEPARENT_BYTES && value.starts_with("00-"))
+    }
+
+    /// True for `05/Jan/2027:10:00:00`.
+    fn has_common_time(&self) -> bool {
+        self.time.as_bytes().get(2) == Some(&b'/')
     }
 }
 
-/// Reads `10.0.0.7:5000` and `front back/web1 0/0/1/2/3 200 5 - - ---- 1/1/0/0/0 0/0 "GET / HTTP/1.1"`.
-fn haproxy<'t>(client: &'t str, rest: &'t str) -> Option<AccessLine<'t>> {
-    let (counts, request) = rest.split_once(" \"")?;
-    let mut words = counts.split(' ');
-    let frontend = words.next()?;
-    let (backend, server) = words.next()?.split_once('/')?;
-    let duration_ms = words.next()?.splitn(5, '/').nth(4)?.parse().ok()?;
-    // The status is -1 when there was no response.
-    let status = words.next().and_then(|status| level::status(if status == "-1" { "0" } else { status }))?;
-    let mut found = with_status(request.trim_end().trim_end_matches('"'), status, words.next()?);
-    found.numbers.push(("duration_ms", duration_ms));
-    found.texts.extend([("remote_addr", client.rsplit_once(':')?.0), ("frontend", frontend), ("backend", backend)]);
-    found.texts.extend([("server", server), ("termination_state", words.nth(2).unwrap_or(""))]);
-    Some(found)
-}
-
-fn with_status<'t>(request: &'t str, status: u16, bytes: &str) -> AccessLine<'t> {
-    let mut parts = request.splitn(3, ' ');
-    let method = parts.next().unwrap_or("");
-    let target = parts.next();
-    let protocol = parts.next().unwrap_or("");
-    let (path, query) = target.map(|target| target.split_once('?').unwrap_or((target, ""))).unwrap_or_default();
-    // Anything may have been sent in place of a request.
-    let method = if target.is_some() { method } else { "" };
-    let bytes = bytes.parse().ok().map(|bytes| ("bytes", bytes));
-    AccessLine {
-        texts: vec![("method", method), ("path", path), ("query", query), ("protocol", protocol)],
-        numbers: [("status", i64::from(status))].into_iter().chain(bytes).collect(),
-        severity: level::from_status(status, false).lowest().0,
+/// The text before the last group in brackets that holds a time, that time, and the text after it.
+fn split_at_time(text: &str) -> Option<(&str, &str, &str)> {
+    let mut rest = text;
+    loop {
+        let (client, group) = rest.rsplit_once('[')?;
+        if let Some((time, _)) = group.split_once(']')
+            && plain::has_time_of_day(time)
+        {
+            let between = text.get(client.len() + time.len() + 2..)?;
+            return Some((client.trim_end(), time, between.trim_start()));
+        }
+        rest = client;
     }
 }
 

@@ -59,6 +59,7 @@ impl Clues {
             | Meaning::Status
             | Meaning::Text(_)
             | Meaning::EcsVersion
+            | Meaning::KongLatency
             | Meaning::Object
             | Meaning::Context
             | Meaning::Log

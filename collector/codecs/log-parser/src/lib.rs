@@ -1,7 +1,7 @@
 //! Fills the fields that a sender left empty from what a log line says.
 //!
 //! Agents that read the output of containers send lines, not records. The severity, the time, the ids of trace and span
-//! and the exception are then taken from the record's attributes, or from its body. The Kubernetes metadata of Fluent Bit
+//! and the exception are then taken from the record's attributes, or from its body. The Kubernetes metadata of a shipper
 //! and a `service.name` in the line become attributes of the resource. The message is derived when it is read
 //! ([`model::message_in_body`]).
 //!

@@ -36,7 +36,7 @@ pub const LINE_CLOCK_SKEW_MAX: Duration = Duration::from_secs(60);
 /// How far a time without a zone may be from the observed time and still count as UTC. Zones are 15 minutes apart or more.
 pub const LINE_ZONELESS_SKEW_MAX: Duration = Duration::from_secs(7 * 60);
 
-/// How much of a plain line is searched for the ids of a trace.
+/// How much of a plain line is searched for the ids of a trace, and for the request of an access log.
 pub const LINE_IDS_BYTES_MAX: usize = 2_048;
 
 /// Most lines of a record before its stack trace; a later one is not recognised.

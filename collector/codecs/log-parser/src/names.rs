@@ -48,6 +48,8 @@ pub(crate) enum Meaning {
     Process,
     /// It marks a line whose `service.name` is its writer's.
     EcsVersion,
+    /// It marks a line of Kong, whose `service.name` is the upstream's.
+    KongLatency,
 }
 
 impl Meaning {
@@ -119,7 +121,7 @@ pub(crate) fn classify(path: &str) -> Option<Name> {
         b"@timestamp" | b"timestamp" | b"Timestamp" | b"instant" | b"timeMillis" | b"msec" => (Meaning::Time, 0),
         b"time" | b"Time" | b"ts" | b"asctime" | b"time_iso8601" | b"time_local" => (Meaning::Time, 1),
         b"timestampSeconds" | b"datetime" | b"t" | b"record.time" => (Meaning::Time, 2),
-        b"start_time" => (Meaning::StartTime, 0),
+        b"start_time" | b"started_at" => (Meaning::StartTime, 0),
         b"date" => (Meaning::Date, 0),
 
         b"trace_id"
@@ -154,13 +156,16 @@ pub(crate) fn classify(path: &str) -> Option<Name> {
         b"dd.trace_id" => (Meaning::DatadogTraceId, 3),
         b"dd.span_id" => (Meaning::DatadogSpanId, 3),
 
-        b"response_code" | b"http.response.status_code" | b"http.status_code" | b"httpRequest.status" => {
-            (Meaning::Status, 0)
-        }
+        b"response_code"
+        | b"response.status"
+        | b"http.response.status_code"
+        | b"http.status_code"
+        | b"httpRequest.status" => (Meaning::Status, 0),
         b"status" | b"status_code" | b"statusCode" | b"DownstreamStatus" => (Meaning::Status, 1),
         b"method"
         | b"request"
         | b"request_method"
+        | b"request.method"
         | b"request_uri"
         | b"uri"
         | b"path"
@@ -213,19 +218,30 @@ pub(crate) fn classify(path: &str) -> Option<Name> {
         }
 
         b"service.name" => (Meaning::Text(Text::Service), 0),
-        b"kubernetes.pod_name" => (Meaning::Text(Text::Pod), 0),
-        b"kubernetes.pod_id" => (Meaning::Text(Text::PodUid), 0),
-        b"kubernetes.namespace_name" => (Meaning::Text(Text::Namespace), 0),
-        b"kubernetes.container_name" => (Meaning::Text(Text::Container), 0),
-        b"kubernetes.host" => (Meaning::Text(Text::Node), 0),
-        b"kubernetes.labels.app.kubernetes.io/name" => (Meaning::Text(Text::NameLabel), 0),
-        b"kubernetes.labels.service.istio.io/canonical-name" => (Meaning::Text(Text::CanonicalLabel), 0),
+        // Fluent Bit's name, and Filebeat's. Both may replace the dots in the key of a label.
+        b"kubernetes.pod_name" | b"kubernetes.pod.name" => (Meaning::Text(Text::Pod), 0),
+        b"kubernetes.pod_id" | b"kubernetes.pod.uid" => (Meaning::Text(Text::PodUid), 0),
+        b"kubernetes.namespace_name" | b"kubernetes.namespace" => (Meaning::Text(Text::Namespace), 0),
+        b"kubernetes.container_name" | b"kubernetes.container.name" => (Meaning::Text(Text::Container), 0),
+        b"kubernetes.host" | b"kubernetes.node.name" => (Meaning::Text(Text::Node), 0),
+        b"kubernetes.labels.app.kubernetes.io/name" | b"kubernetes.labels.app_kubernetes_io/name" => {
+            (Meaning::Text(Text::NameLabel), 0)
+        }
+        b"kubernetes.labels.service.istio.io/canonical-name" | b"kubernetes.labels.service_istio_io/canonical-name" => {
+            (Meaning::Text(Text::CanonicalLabel), 0)
+        }
         b"kubernetes.labels.app" => (Meaning::Text(Text::AppLabel), 0),
         b"kubernetes.labels.pod-template-hash" => (Meaning::Text(Text::TemplateHash), 0),
         b"kubernetes.labels.job-name" => (Meaning::Text(Text::Job), 0),
-        b"kubernetes.annotations.resource.opentelemetry.io/service.name" => (Meaning::Text(Text::ServiceAnnotation), 0),
+        b"kubernetes.annotations.resource.opentelemetry.io/service.name"
+        | b"kubernetes.annotations.resource_opentelemetry_io/service_name" => {
+            (Meaning::Text(Text::ServiceAnnotation), 0)
+        }
 
         b"kubernetes"
+        | b"kubernetes.pod"
+        | b"kubernetes.container"
+        | b"kubernetes.node"
         | b"kubernetes.labels"
         | b"kubernetes.annotations"
         | b"service"
@@ -240,6 +256,8 @@ pub(crate) fn classify(path: &str) -> Option<Name> {
         | b"http"
         | b"http.request"
         | b"http.response"
+        | b"response"
+        | b"latencies"
         | b"httpRequest" => (Meaning::Object, 0),
         b"mdc" | b"MDC" | b"contextMap" | b"context" | b"named_tags" | b"labels" | b"Properties" | b"extra"
         | b"fields" | b"Scopes" | b"record.extra" => (Meaning::Context, 0),
@@ -249,6 +267,7 @@ pub(crate) fn classify(path: &str) -> Option<Name> {
         b"stream" => (Meaning::Stream, 0),
         b"msg" => (Meaning::Msg, 0),
         b"pid" | b"hostname" => (Meaning::Process, 0),
+        b"latencies.kong" => (Meaning::KongLatency, 0),
         b"ecs.version" => (Meaning::EcsVersion, 0),
         _ => return None,
     };

@@ -32,25 +32,17 @@ pub(crate) fn has_level(line: &str) -> bool {
 fn read_header(line: &str, show: &mut dyn FnMut(Meaning, &str)) {
     let mut rest = line;
     let mut previous = "";
-    let mut time = "";
     let mut has_clock = false;
     for index in 0..LINE_HEADER_WORDS_MAX {
         let is_after_tab = rest.starts_with('\t');
         // An indented line continues another one.
         rest = if index == 0 { rest } else { rest.trim_start_matches([' ', '\t']) };
-        if let Some(request) = rest.strip_prefix('"')
-            && has_clock
-        {
-            access_log(request, time, show);
-            return;
-        }
         let Some((word, after)) = next_word(rest) else { return };
         if let Some(group) = word.strip_prefix('[').and_then(|word| word.strip_suffix(']')) {
             if let Some(name) = level_in_group(group) {
                 let later = if is_upper_case(name) && name.is_ascii() { None } else { level_after_thread(after) };
                 return show(Meaning::Level, later.unwrap_or(name));
             }
-            time = if has_time_of_day(group) { group } else { time };
             has_clock |= is_uptime(group);
         } else if word.starts_with(|first: char| first.is_ascii_digit()) {
             // zerolog's console omits the seconds.
@@ -80,12 +72,11 @@ fn read_header(line: &str, show: &mut dyn FnMut(Meaning, &str)) {
             {
                 return show(Meaning::Level, name);
             }
-            // Python's loggers and the users of an access log stand after a dash, and an IPv6 client comes first.
+            // Python's loggers stand after a dash.
             let is_name = previous == "-" && (after.starts_with(" - ") || after.starts_with(" ["));
-            let is_client = index == 0 && after.starts_with(" - ");
             // PostgreSQL may write `user@database` after its process id.
             let is_user = is_after_group && word.contains('@');
-            if !(is_name || is_client || is_user || is_zone(word, after) && has_time_of_day(previous)) {
+            if !(is_name || is_user || is_zone(word, after) && has_time_of_day(previous)) {
                 return;
             }
         }
@@ -153,7 +144,7 @@ fn is_uptime(group: &str) -> bool {
     seconds.is_some_and(|(whole, fraction)| whole.bytes().chain(fraction.bytes()).all(|byte| byte.is_ascii_digit()))
 }
 
-fn has_time_of_day(text: &str) -> bool {
+pub(crate) fn has_time_of_day(text: &str) -> bool {
     text.as_bytes().windows(5).any(|five| matches!(five, [b'0'..=b'9', b':', b'0'..=b'5', b'0'..=b'9', b':']))
 }
 
@@ -242,28 +233,3 @@ fn level_on_second_line(text: &str) -> Option<&str> {
     let (name, _) = second.split_once(": ")?;
     (is_upper_case(name) && is_level(name) && has_time_of_day(first)).then_some(name)
 }
-
-/// Reads the access log of nginx, Envoy or Istio from its request on: `GET / HTTP/1.1" 503 UF …`.
-fn access_log(request: &str, time: &str, show: &mut dyn FnMut(Meaning, &str)) -> Option<()> {
-    let (request, rest) = request.split_once("\" ")?;
-    // Envoy writes dashes for a TCP connection.
-    if !request.contains(" HTTP/") && request != "- - -" {
-        return None;
-    }
-    let mut words = rest.split_ascii_whitespace();
-    show(Meaning::Status, words.next()?);
-    show(Meaning::Time, time);
-    show(Meaning::Request, request);
-    show(Meaning::ResponseFlags, words.next()?);
-    // The default formats have no ids, and operators append the header.
-    for word in words {
-        let Some(value) = word.rsplit('=').next() else { continue };
-        let value = value.trim_matches('"');
-        if value.len() == TRACEPARENT_BYTES && value.starts_with("00-") {
-            show(Meaning::Traceparent, value);
-        }
-    }
-    Some(())
-}
-
-const TRACEPARENT_BYTES: usize = 55;

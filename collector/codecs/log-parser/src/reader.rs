@@ -2,6 +2,7 @@
 //!
 //! Attributes come first, then the line, then the wrapper around it. A value that cannot be read does not hide another.
 
+use crate::access::RequestLine;
 use crate::clues::{self, Clues};
 use crate::limits::{EXCEPTION_TEXT_BYTES_MAX, LINE_FIELDS_MAX, LINE_HEADER_BYTES_MAX, LINE_NAME_BYTES_MAX};
 use crate::names::{self, Meaning, Name, Text};
@@ -51,6 +52,8 @@ pub(crate) struct Texts {
     positions: [Best<(usize, usize)>; Text::COUNT],
     /// The line follows the Elastic Common Schema.
     pub(crate) is_ecs: bool,
+    /// The line is Kong's, whose `service` is the upstream.
+    pub(crate) is_of_kong: bool,
 }
 
 impl Texts {
@@ -67,6 +70,7 @@ impl Texts {
     fn clear(&mut self) {
         self.buffer.clear();
         self.is_ecs = false;
+        self.is_of_kong = false;
         self.positions = std::array::from_fn(|_| Best::unless_sent(false));
     }
 
@@ -307,10 +311,36 @@ impl Reader {
         if needs_ids {
             ids::read(line, &mut show);
         }
-        if needs_level && self.severity.value.is_none() {
+        if (self.lacks_level() || needs_ids && self.trace_id.value.is_none())
+            && let Some(request) = RequestLine::find(line)
+        {
+            self.request(&request);
+        }
+        if self.lacks_level() {
             let (start, _) = line.split_at(line.floor_char_boundary(LINE_HEADER_BYTES_MAX));
             self.unread_header.clear();
             self.unread_header.push_str(start.lines().next().unwrap_or_default());
+        }
+    }
+
+    /// Whether neither the sender nor the text so far has stated a level.
+    fn lacks_level(&self) -> bool {
+        self.severity.rank > 0 && self.severity.value.is_none()
+    }
+
+    /// Takes what a line of an access log says.
+    fn request(&mut self, request: &RequestLine<'_>) {
+        self.is_access_log = true;
+        self.status.offer(PLAIN.rank, || Some(request.status));
+        // A sender that gives a level, such as syslog, has rules of its own for a missing time.
+        if self.lacks_level() {
+            self.scalar(Meaning::Time, PLAIN.rank, request.time);
+        }
+        if let Some(flags) = request.response_flags() {
+            self.scalar(Meaning::ResponseFlags, PLAIN.rank, flags);
+        }
+        if let Some(traceparent) = request.traceparent() {
+            self.scalar(Meaning::Traceparent, PLAIN.rank, traceparent);
         }
     }
 
@@ -330,10 +360,13 @@ impl Reader {
             Some(name) => self.field(key, name, Raw::from_json(value), source),
             None => {}
         });
-        if let Some(line) = message
-            && is_wrapper
-        {
-            self.wrapped(Raw::from_json(line), source);
+        let Some(line) = message.map(Raw::from_json) else { return };
+        if is_wrapper {
+            self.wrapped(line, source);
+        } else if self.lacks_level() && self.clues.level().is_none() && !self.is_serilog {
+            // A logger would have written a level, so this is a shipper's document, such as Logstash's, and the message its line.
+            self.inner_line(line, source);
+            self.unread_header.clear();
         }
     }
 
@@ -372,6 +405,10 @@ impl Reader {
 
     fn wrapped(&mut self, line: Raw<'_>, source: Source) {
         self.clues.seen |= clues::WRAPPER;
+        self.inner_line(line, source);
+    }
+
+    fn inner_line(&mut self, line: Raw<'_>, source: Source) {
         let Some(inner) = source.inner() else { return };
         self.with_buffer(|reader, buffer| {
             if let Some(line) = line.text(buffer) {
@@ -387,6 +424,7 @@ impl Reader {
         match (name.meaning, raw) {
             (Meaning::Msg | Meaning::Process | Meaning::Message, _) => {}
             (Meaning::EcsVersion, _) => self.texts.is_ecs = true,
+            (Meaning::KongLatency, _) => self.texts.is_of_kong = true,
             (Meaning::Object | Meaning::Log | Meaning::Thrown | Meaning::Level, Raw::Object(object)) => {
                 self.nested(key, object, source);
             }
@@ -493,7 +531,8 @@ impl Reader {
             | Meaning::Stream
             | Meaning::Msg
             | Meaning::Process
-            | Meaning::EcsVersion => {}
+            | Meaning::EcsVersion
+            | Meaning::KongLatency => {}
         }
     }
 

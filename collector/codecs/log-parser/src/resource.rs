@@ -1,6 +1,6 @@
 //! Moves a record to a stream whose resource also has what the line says about its origin.
 //!
-//! Fluent Bit sends the metadata of Kubernetes with each record, and ECS loggers write their service into each line. In
+//! Fluent Bit and Filebeat send the metadata of Kubernetes with each record, and ECS loggers write their service into each line. In
 //! other lines `service.name` may be any service, so it counts only for records that would otherwise have none.
 
 use crate::bounds::Allowance;
@@ -111,7 +111,7 @@ impl Resources {
     /// The line's `service.name`; empty if it does not count.
     fn service_for<'t>(&mut self, texts: &'t Texts, sent: u32, streams: &[Stream]) -> &'t str {
         let service = texts.get(Text::Service);
-        if is_placeholder_service(service) {
+        if is_placeholder_service(service) || texts.is_of_kong {
             return "";
         }
         if texts.is_ecs {

@@ -1,5 +1,5 @@
 use super::*;
-use crate::tests::translated::{builder, logs, with_ids};
+use crate::tests::translated::{builder, logs, shown, stored, with_ids};
 
 #[track_caller]
 fn check(document: &str, want: &str) {
@@ -36,6 +36,35 @@ fn a_shippers_envelope_is_opened() {
         r#"{"message":"level=error trace_id=TRACE","agent":{"ephemeral_id":"a"},"log":{"offset":7},"container":{"name":"cart"}}"#,
         "error {cart} level=error trace_id=TRACE {agent.ephemeral_id=a log.offset:7 container.name=cart} TRACE",
     );
+}
+
+#[test]
+fn the_message_of_a_document_without_a_level_is_read_as_a_line() {
+    let logstash = |message: &str| format!(r#"{{"@version":"1","message":"{message}","host":{{"name":"pay-1"}}}}"#);
+    let origin = "{logs host.name=pay-1} DOCUMENT";
+    check(&logstash("2027-01-15T07:59:00.123Z ERROR 1 --- [main] a.Pay : refused"), &format!("error {origin}"));
+    check(&logstash(r#"{\"level\":\"warn\"}"#), &format!("warn {origin}"));
+    check(
+        &logstash(r"java.io.IOException: no card\n\tat a.Pay.go(Pay.java:1)"),
+        &format!("error {origin} {{exception.type=java.io.IOException exception.message=no card stack of 2}}"),
+    );
+    check(&logstash("an ERROR was expected"), origin);
+    check(r#"{"@version":"1","message":"ERROR: none","level":"INFO"}"#, "info {logs} DOCUMENT");
+}
+
+#[test]
+fn a_line_from_filebeat_belongs_to_its_pod() {
+    let kubernetes = r#"{"namespace":"shop","pod":{"name":"web-7d9f8b6c5-x2x4z"},"container":{"name":"app"},"node":{"name":"n1"},"labels":{"app_kubernetes_io/name":"pay"}}"#;
+    // An access log has its level before the attributes are read.
+    for message in ["paid", r#"10.0.0.7 - - [15/Jan/2027:07:59:00 +0000] \"GET / HTTP/1.1\" 200 5"#] {
+        let document = format!(r#"{{"message":"{message}","agent":{{"ephemeral_id":"a"}},"kubernetes":{kubernetes}}}"#);
+        let mut out = builder();
+        from_bulk(format!("{{\"index\":{{}}}}\n{document}\n").as_bytes(), "filebeat", &mut out).unwrap();
+        let (batch, _) = stored(model::Signal::Logs, out);
+        assert_eq!(batch.streams.first().unwrap().service(), Some("pay"));
+        let pod = "k8s.namespace.name=shop k8s.pod.name=web-7d9f8b6c5-x2x4z k8s.container.name=app k8s.node.name=n1";
+        assert!(shown(&batch, 0).contains(pod), "{}", shown(&batch, 0));
+    }
 }
 
 #[test]

@@ -35,18 +35,26 @@ impl Prefixes {
         if *self != Prefixes::Present {
             return None;
         }
-        // `--timestamps` writes nine decimals.
-        let (first, rest) = text.split_once(' ').unwrap_or((text, ""));
-        let is_stamp = first.len() == "2026-12-31T10:00:00.000000000Z".len();
-        let time = if is_stamp { Timestamp::parse_rfc3339(first) } else { None };
+        let stamp = split_stamp(text);
         Some(Entry {
-            text: if time.is_some() { rest } else { text }.to_owned(),
-            time,
+            text: stamp.map_or(text, |(_, text)| text).to_owned(),
+            time: stamp.map(|(time, _)| time),
             program: service.unwrap_or(container).to_owned(),
             wrapper: Wrapper::Compose { container: container.to_owned() },
             ..Entry::default()
         })
     }
+}
+
+/// The time that `--timestamps` of Compose and kubectl writes before a line, and that line. It has exactly nine decimals.
+pub(super) fn split_stamp(text: &str) -> Option<(Timestamp, &str)> {
+    const BEFORE_ZONE: usize = "2026-12-31T10:00:00.000000000".len();
+    let (first, rest) = text.split_once(' ').unwrap_or((text, ""));
+    let zone = first.get(BEFORE_ZONE..)?;
+    if zone != "Z" && !zone.starts_with(['+', '-']) {
+        return None;
+    }
+    Some((Timestamp::parse_rfc3339(first)?, rest))
 }
 
 /// The name with its padding, and the text after the bar.
@@ -78,7 +86,8 @@ fn service_of_replica(container: &str) -> Option<&str> {
     number.parse::<u8>().is_ok().then_some(service)
 }
 
-fn looks_logged(text: &str, now: Timestamp) -> bool {
+/// True for a text that begins like a record: with JSON, an address or a time.
+pub(super) fn looks_logged(text: &str, now: Timestamp) -> bool {
     text.starts_with(|first: char| first == '{' || first.is_ascii_digit()) && text.contains(':')
         || header_time::find(text, now).is_some()
 }

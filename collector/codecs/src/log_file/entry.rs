@@ -1,10 +1,12 @@
 //! A line of a file without its wrapper, and the record that it becomes.
 
+use super::kubectl::{self, Stamps};
 use super::{Origin, journal, slow_query, w3c};
 use crate::syslog::{self, Message};
 use crate::translation::document::Document;
 use crate::translation::{Attributes, HOST_NAME, LogRecord, Piece, RequestBuilder, SERVICE_NAME};
 use basics::Timestamp;
+use log_parser::pod_name;
 use model::{LineSyntax, Zone, json};
 
 /// A line, and what its wrapper says. A missing text is empty.
@@ -44,6 +46,10 @@ pub(super) enum Wrapper {
     Compose {
         container: String,
     },
+    /// The prefix of `kubectl logs`, which joins the two names with a slash.
+    Pod {
+        pod_and_container: String,
+    },
     /// A row of the W3C format.
     Columns {
         fields: Vec<(String, String)>,
@@ -57,10 +63,13 @@ pub(super) enum Wrapper {
 
 impl Entry {
     /// Opens the wrapper of a line, if it has one.
-    pub(super) fn from_line(line: &str, zone: Zone, now: Timestamp) -> Entry {
+    pub(super) fn from_line(line: &str, stamps: &mut Stamps, zone: Zone, now: Timestamp) -> Entry {
         let opened = match LineSyntax::new(line.as_bytes()) {
             LineSyntax::Json => docker(line).or_else(|| journal::entry(line)),
-            LineSyntax::Plain => cri(line).or_else(|| syslog(line, zone, now)),
+            LineSyntax::Plain => cri(line)
+                .or_else(|| kubectl::open_prefixed(line))
+                .or_else(|| stamps.open(line, now))
+                .or_else(|| syslog(line, zone, now)),
             LineSyntax::Logfmt => None,
         };
         opened.unwrap_or_else(|| Entry { text: line.to_owned(), ..Entry::default() })
@@ -71,6 +80,7 @@ impl Entry {
         match &self.wrapper {
             Wrapper::Container { is_stderr: true, .. } => "stderr",
             Wrapper::Compose { container } => container,
+            Wrapper::Pod { pod_and_container } => pod_and_container,
             Wrapper::None
             | Wrapper::Container { .. }
             | Wrapper::Syslog { .. }
@@ -88,7 +98,10 @@ impl Entry {
     pub(super) fn write(&self, origin: &Origin, out: &mut RequestBuilder) {
         let text = self.text.trim_end();
         let is_document = LineSyntax::new(text.as_bytes()) == LineSyntax::Json
-            && matches!(self.wrapper, Wrapper::None | Wrapper::Container { .. } | Wrapper::Compose { .. });
+            && matches!(
+                self.wrapper,
+                Wrapper::None | Wrapper::Container { .. } | Wrapper::Compose { .. } | Wrapper::Pod { .. }
+            );
         let document = is_document.then(|| Document::read(text));
         out.resource(|resource| {
             match (origin.service_for(&self.program), &document) {
@@ -106,6 +119,7 @@ impl Entry {
                 }
                 Wrapper::Journal { object, .. } => journal::describe(object, resource),
                 Wrapper::Compose { container } => resource.text("container.name", container),
+                Wrapper::Pod { pod_and_container } => describe_pod(pod_and_container, resource),
                 Wrapper::None | Wrapper::Syslog { .. } | Wrapper::Columns { .. } => {}
             }
         });
@@ -131,13 +145,32 @@ impl Entry {
             }
             Wrapper::Journal { object, .. } => journal::write_fields(object, attributes),
             Wrapper::Columns { fields } => w3c::write_fields(fields, attributes),
-            Wrapper::None | Wrapper::Container { .. } | Wrapper::Compose { .. } => {}
+            Wrapper::None | Wrapper::Container { .. } | Wrapper::Compose { .. } | Wrapper::Pod { .. } => {}
         }
         if slow_query::is_start(&self.text) {
             slow_query::write_fields(&self.text, attributes);
         }
         syslog::write_process(&self.process, attributes);
     }
+}
+
+fn describe_pod(pod_and_container: &str, resource: &mut Attributes<'_, '_>) {
+    let (pod, container) = pod_and_container.split_once('/').unwrap_or_default();
+    resource.text("k8s.pod.name", pod);
+    resource.text("k8s.container.name", container);
+    if let Some((key, name)) = pod_name::workload(pod, None) {
+        resource.text(key, name);
+    }
+}
+
+/// The bytes of the text in a line that [`cri`] has opened. `None` for Docker's JSON, which is text as a whole.
+pub(super) fn cri_bytes(line: &[u8]) -> Option<&[u8]> {
+    if line.starts_with(b"{") {
+        return None;
+    }
+    let text = line.splitn(4, |byte| *byte == b' ').nth(3).unwrap_or_default();
+    let text = text.strip_suffix(b"\n").unwrap_or(text);
+    Some(text.strip_suffix(b"\r").unwrap_or(text))
 }
 
 /// Reads `2026-12-29T10:00:00.1Z stdout F text`.

@@ -9,9 +9,10 @@ use super::slow_query;
 use crate::limits::{LINE_BYTES_MAX, LINE_PAUSE_MAX, UNTIMED_LINES_MAX};
 use crate::translation::Piece;
 use basics::Timestamp;
+use log_parser::access::RequestLine;
 use log_parser::layout::Layout;
 use log_parser::limits::LINE_HEADER_BYTES_MAX;
-use log_parser::{LineReader, access, crash};
+use log_parser::{LineReader, crash};
 use model::{Level, LineSyntax, json};
 use regex::Regex;
 
@@ -152,7 +153,7 @@ impl PendingRecord {
             return false;
         }
         let header = self.header();
-        if is_request(header) || access::parse(header).is_some() {
+        if RequestLine::find(&self.entry.text).is_some() {
             return false;
         }
         let Some(severity) = reader.severity(text) else { return true };
@@ -185,14 +186,6 @@ impl PendingRecord {
     fn header(&self) -> &str {
         prefix(&self.entry.text, 16 * LINE_HEADER_BYTES_MAX)
     }
-}
-
-/// Whether the first line has a request in quotes and then its status, as access logs of any format do. Nothing continues such a line.
-fn is_request(record: &str) -> bool {
-    let line = record.lines().next().unwrap_or("");
-    let Some((_, version)) = line.split_once(" HTTP/") else { return false };
-    let (_, after) = version.split_once("\" ").unwrap_or_default();
-    matches!(after.as_bytes(), [b'1'..=b'5', b'0'..=b'9', b'0'..=b'9', ..])
 }
 
 /// PostgreSQL writes all parts of a message at once, so no line of another process comes between them.

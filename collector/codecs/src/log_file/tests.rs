@@ -1,4 +1,6 @@
+mod access_logs;
 mod formats;
+mod kubernetes;
 mod layouts;
 
 use super::*;

@@ -22,8 +22,12 @@ pub(crate) struct Document<'t> {
     message: Option<&'t str>,
     priority: &'t str,
     is_envelope: bool,
-    /// It has Fluent Bit's metadata of a pod, which names the service.
+    /// The service that the metadata of a container suggests.
+    of_container: RankedValue<'t>,
+    /// It has a shipper's metadata of a pod. [`log_parser`] reads that, and the pod then names the service.
     has_pod: bool,
+    /// It is Kong's, whose `service` is the upstream.
+    is_of_kong: bool,
     members: usize,
 }
 
@@ -72,8 +76,16 @@ impl<'t> Document<'t> {
 
     /// Writes its service and host. `otherwise` is the service if it names none.
     pub(crate) fn describe(&self, otherwise: &str, resource: &mut Attributes<'_, '_>) {
-        let service = self.service.text();
-        resource.text(SERVICE_NAME, if service.is_empty() && !self.has_pod { otherwise } else { &service });
+        let service = if self.service.0.is_some() && !self.is_of_kong {
+            self.service.text()
+        } else if self.has_pod {
+            Cow::Borrowed("")
+        } else if self.of_container.0.is_some() {
+            self.of_container.text()
+        } else {
+            Cow::Borrowed(otherwise)
+        };
+        resource.text(SERVICE_NAME, &service);
         resource.text(HOST_NAME, &self.host.text());
     }
 
@@ -113,11 +125,12 @@ impl<'t> Document<'t> {
             // winston's metadata, and the fields that Filebeat adds.
             "fields" => self.service.offer(3, member(value, &["service"]).or_else(|| member(value, &["app"]))),
             "kubernetes" => {
-                self.has_pod = member(value, &["pod_name"]).is_some();
-                self.service
-                    .offer(4, member(value, &["labels", "app"]).or_else(|| member(value, &["container", "name"])));
+                self.has_pod = member(value, &["pod_name"]).or_else(|| member(value, &["pod", "name"])).is_some();
+                self.of_container
+                    .offer(0, member(value, &["labels", "app"]).or_else(|| member(value, &["container", "name"])));
             }
-            "container" => self.service.offer(5, member(value, &["name"])),
+            "container" => self.of_container.offer(1, member(value, &["name"])),
+            "latencies" => self.is_of_kong = value.contains("\"kong\""),
             "host.name" | "hostname" | "HOST" => self.host.offer(0, text),
             // In an access log a text under `host` is the request's.
             "host" => self.host.offer(1, member(value, &["name"])),

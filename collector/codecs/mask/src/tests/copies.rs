@@ -57,5 +57,6 @@ fn the_message_of_a_shipper_and_the_header_of_syslog_are_masked() {
 fn a_field_of_an_access_log_or_of_zipkin_is_masked_in_its_other_place() {
     let access = r#"10.0.0.7 - quokka [05/Jan/2027:10:00:00 +0000] "GET /pay HTTP/1.1" 200 5"#;
     check("remote_user", LOGS, &file(access), "GET /pay");
+    check("path", LOGS, &file(r#"[2027-01-05T10:00:00.409Z] "GET /quokka HTTP/1.1" 503 UH 0 19 0 -"#), "503 UH");
     check("error", RequestForm::Zipkin, &zipkin_span("tags", json!({ "error": "no quokka" })), "pay");
 }

@@ -26,7 +26,7 @@ pub(super) struct LineCharges {
 }
 
 impl LineCharges {
-    fn may_add_streams(&self) -> bool {
+    pub(super) fn may_add_streams(&self) -> bool {
         self.count < LINE_STREAMS_MAX
     }
 

@@ -260,6 +260,8 @@ impl<'a> Validator<'a> {
         let weight = &mut findings.weight;
         let key = weight.add_key_value(message, 1, self.limits.depth_max)?;
         findings.new_key_bytes += self.remember_key(key, weight);
+        // The envelope of a shipper has become attributes.
+        findings.may_have_kubernetes |= key.starts_with(b"kubernetes.") && self.lines.may_add_streams();
         Ok(())
     }
 
