@@ -12,6 +12,7 @@
 
 mod compose;
 mod entry;
+mod framing;
 mod journal;
 mod kubectl;
 mod multiline;
@@ -31,6 +32,7 @@ use crate::protobuf::text;
 use crate::translation::{Piece, RequestBuilder, piece_length};
 use basics::Timestamp;
 use entry::{Entry, Wrapper};
+use framing::Framing;
 use log_parser::LineReader;
 use log_parser::layout::Layout;
 use model::{LineSyntax, Zone};
@@ -59,6 +61,7 @@ pub struct LogFile {
     modified: Option<Timestamp>,
     /// The start of a line whose end has not been read, and its offset in the file.
     unfinished: (Vec<u8>, u64),
+    framing: Framing,
     /// An earlier piece of that line has become a record.
     is_within_long_line: bool,
     /// The layouts have seen the lines before this offset.
@@ -192,6 +195,7 @@ impl LogFile {
             origin,
             modified,
             unfinished: (Vec::new(), offset),
+            framing: if offset == 0 { Framing::Start } else { Framing::Lines },
             is_within_long_line: false,
             learned_offset: 0,
             writers: vec![Writer::new("", &settings)],
@@ -208,6 +212,9 @@ impl LogFile {
 
     /// Learns the layout from the first bytes of the file, wherever reading begins. `written` is when it was last written.
     pub fn learn(&mut self, head: &[u8], written: Timestamp) {
+        if self.unfinished.1 > 0 {
+            self.framing = Framing::from_head(head);
+        }
         for line in whole_lines(head.get(..LINE_LOOK_AHEAD_BYTES).unwrap_or(head)) {
             let entry = self.open(&self.settings.decode(line).0, written);
             self.observe(&entry, written);
@@ -270,19 +277,22 @@ impl LogFile {
             }
             self.fallback = self.first_time(bytes, out.now()).map_or(Fallback::None, Fallback::Neighbour);
         }
-        for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
+        let mut rest = bytes;
+        while !rest.is_empty() {
+            let length = self.framing.line_length(rest);
+            let piece;
+            (piece, rest) = rest.split_at(length.unwrap_or(rest.len()));
             self.unfinished.0.extend_from_slice(piece);
             let terminator_bytes = usize::from(piece.ends_with(b"\n"));
             while self.unfinished.0.len() > LINE_BYTES_MAX + terminator_bytes {
                 let line_piece = Piece { has_earlier: self.is_within_long_line, has_later: true };
                 self.end_line(piece_length(&self.unfinished.0), line_piece, out);
             }
-            if piece.ends_with(b"\n") {
-                let line_piece = Piece { has_earlier: self.is_within_long_line, has_later: false };
-                self.end_line(self.unfinished.0.len(), line_piece, out);
-                self.counts.lines += 1;
+            if length.is_some() {
+                self.end_whole_line(out);
             }
         }
+        self.counts.lines += memchr::memchr_iter(b'\n', bytes).count() as u64;
     }
 
     /// Writes the records that were held back, because the writer has paused. Half a line stays.
@@ -308,8 +318,8 @@ impl LogFile {
     /// Writes all that is left at the end of the file.
     pub fn finish(&mut self, out: &mut RequestBuilder) {
         if !self.unfinished.0.is_empty() {
-            self.push(b"\n", out);
-            self.unfinished.1 -= 1;
+            self.end_whole_line(out);
+            self.counts.lines += 1;
         }
         let encoding = self.settings.encoding.unwrap_or(encoding_rs::UTF_8);
         for index in 0..self.writers.len() {
@@ -393,6 +403,11 @@ impl LogFile {
         })
     }
 
+    fn end_whole_line(&mut self, out: &mut RequestBuilder) {
+        let piece = Piece { has_earlier: self.is_within_long_line, has_later: false };
+        self.end_line(self.unfinished.0.len(), piece, out);
+    }
+
     /// Takes the first `length` bytes of the unfinished line for a line.
     fn end_line(&mut self, length: usize, piece: Piece, out: &mut RequestBuilder) {
         self.is_within_long_line = piece.has_later;
@@ -400,7 +415,10 @@ impl LogFile {
         let offset = self.unfinished.1;
         let written = self.modified.unwrap_or(out.now());
         let bytes = buffer.get(..length).unwrap_or_default();
-        let (line, mut has_replaced) = self.settings.decode(bytes);
+        let (mut line, mut has_replaced) = self.settings.decode(bytes);
+        if self.framing.is_array() && !piece.has_earlier {
+            line = framing::element(&line).into();
+        }
         let mut entry = Entry { piece, ..self.open(&line, written) };
         let index = self.writer_index(&entry);
         let encoding = self.settings.encoding.unwrap_or(encoding_rs::UTF_8);

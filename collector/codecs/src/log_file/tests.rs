@@ -1,4 +1,5 @@
 mod access_logs;
+mod arrays;
 mod formats;
 mod kubernetes;
 mod layouts;
