@@ -25,7 +25,7 @@ receivers:
         combine_field: body
         source_identifier: attributes["log.file.path"]
         is_first_entry: >-
-          not (body matches `^(\s|$|Caused by: |Traceback \(|During handling of |The above exception |goroutine \d+ |created by |[\w./*()-]+\.\w+\(.*\)$|[\w.$]*(Error|Exception|Interrupt)(: |$)|([a-z_]\w*\.)+[A-Z]\w*: |stack backtrace:|note: run with |Node\.js v)`)
+          not (body matches `^(\s|$|Caused by: |Error has been observed at |Original Stack Trace:|### |Traceback \(|During handling of |The above exception |goroutine \d+ |created by |[\w./*()-]+\.\w+\(.*\)$|[\w.$]*(Error|Exception|Interrupt)(: |$)|([a-z_]\w*\.)+[A-Z]\w*: |stack backtrace:|note: run with |Node\.js v)`)
         force_flush_period: 1s
         max_log_size: 128KiB
       # The resource says the same.
