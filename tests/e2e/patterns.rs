@@ -50,3 +50,18 @@ fn the_search_of_a_pattern_leaves_out_a_message_that_has_a_word_in_the_place_of_
     found(&process, listed["patterns"][0]["q"].as_str().unwrap(), 2);
     stopped_cleanly(process);
 }
+
+#[test]
+fn long_messages_that_differ_late_or_have_no_spaces_get_searches_of_their_own() {
+    let dir = tempfile::tempdir().unwrap();
+    let process = start_ready(&ProcessPlan::in_dir(dir.path()));
+    let late = |word: &str| format!("{}{word} {}", "same start ".repeat(30), "same end ".repeat(100));
+    send(&process, &[late("left"), late("right"), "key:value,".repeat(150), "short".to_owned()]);
+    let listed = get(process.web, "/api/v1/logs/patterns", DEADLINE).unwrap().json().unwrap();
+    let listed = listed["patterns"].as_array().unwrap();
+    assert_eq!(listed.len(), 4);
+    for pattern in listed {
+        found(&process, pattern["q"].as_str().unwrap(), 1);
+    }
+    stopped_cleanly(process);
+}

@@ -89,7 +89,11 @@ pub fn for_texts(field: &str, texts: &[String]) -> String {
 
 /// The texts between the variables of a shape that a query names.
 pub fn shape_texts(shape: &str) -> Vec<String> {
-    let mut left = FIXED_CHARACTERS_MAX;
+    first_texts(shape, FIXED_CHARACTERS_MAX)
+}
+
+fn first_texts(shape: &str, characters_max: usize) -> Vec<String> {
+    let mut left = characters_max;
     let mut pieces = Vec::new();
     // Line breaks and colours are written in many ways; the text between them is not.
     let is_separator = |character: char| character == PLACEHOLDER || character.is_control();
@@ -99,7 +103,8 @@ pub fn shape_texts(shape: &str) -> Vec<String> {
         if text.chars().count() > left {
             let kept: String = text.chars().take(left).collect();
             // A truncated word would not match.
-            text = kept.rsplit_once(' ').map_or("", |(whole, _)| whole).to_owned();
+            let cut = kept.rsplit_once(' ').or_else(|| kept.rsplit_once(|next: char| next.is_ascii_punctuation()));
+            text = cut.map_or("", |(whole, _)| whole).to_owned();
             left = 0;
         }
         if text.chars().any(char::is_alphabetic) {

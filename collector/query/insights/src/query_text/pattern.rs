@@ -5,7 +5,7 @@
 //!
 //! Start at [`PatternSearches::query`].
 
-use super::{for_texts, for_whole_shape, shape_texts};
+use super::{first_texts, for_texts, for_whole_shape, shape_texts};
 use executor::PatternsResult;
 use executor::scanning::has_spaced_variables;
 use std::iter::once;
@@ -13,6 +13,8 @@ use text_index::PLACEHOLDER;
 
 /// Most other patterns that a search excludes. Beyond them, it finds too much.
 const EXCLUDED_MAX: usize = 16;
+/// Most characters of a pattern that a search names if it is too long for a regular expression. A link has to hold them.
+const LONG_PATTERN_CHARACTERS_MAX: usize = 600;
 /// Only this much of another pattern is compared, because each pattern is compared with all others.
 const COMPARED_BYTES_MAX: usize = 2_048;
 
@@ -73,6 +75,8 @@ impl<'a> PatternSearches<'a> {
             if variables == Variables::Words {
                 similar.retain(|other| !has_spaced_variables(pattern, once(*other)));
             }
+        } else {
+            query = for_texts(self.field, &first_texts(pattern, LONG_PATTERN_CHARACTERS_MAX));
         }
         query + &without(self.field, &excluded_texts(shapes, similar, EXCLUDED_MAX))
     }
