@@ -215,6 +215,10 @@ impl LogFile {
         if self.unfinished.1 > 0 {
             self.framing = Framing::from_head(head);
         }
+        self.learn_layouts(head, written);
+    }
+
+    fn learn_layouts(&mut self, head: &[u8], written: Timestamp) {
         for line in whole_lines(head.get(..LINE_LOOK_AHEAD_BYTES).unwrap_or(head)) {
             let entry = self.open(&self.settings.decode(line).0, written);
             self.observe(&entry, written);
@@ -273,7 +277,7 @@ impl LogFile {
         if matches!(self.fallback, Fallback::Unknown) && !bytes.is_empty() {
             if self.learned_offset == 0 {
                 self.learned_offset = self.unfinished.1;
-                self.learn(bytes, self.modified.unwrap_or(out.now()));
+                self.learn_layouts(bytes, self.modified.unwrap_or(out.now()));
             }
             self.fallback = self.first_time(bytes, out.now()).map_or(Fallback::None, Fallback::Neighbour);
         }
@@ -418,16 +422,20 @@ impl LogFile {
         let (mut line, mut has_replaced) = self.settings.decode(bytes);
         if self.framing.is_array() && !piece.has_earlier {
             line = framing::element(&line).into();
+            if line.is_empty() {
+                buffer.drain(..length);
+                self.unfinished = (buffer, offset + length as u64);
+                return;
+            }
         }
         let mut entry = Entry { piece, ..self.open(&line, written) };
         let index = self.writer_index(&entry);
         let encoding = self.settings.encoding.unwrap_or(encoding_rs::UTF_8);
         let writer = self.writer(index);
         let is_partial = matches!(entry.wrapper, Wrapper::Container { is_partial: true, .. });
-        if matches!(entry.wrapper, Wrapper::Container { .. })
-            && (is_partial || writer.decoder.is_some())
-            && let Some(text) = entry::cri_bytes(bytes)
+        if matches!(entry.wrapper, Wrapper::Container { is_cri: true, .. }) && (is_partial || writer.decoder.is_some())
         {
+            let text = entry::cri_bytes(bytes);
             (entry.text, has_replaced) = writer.decode_piece(text, Piece { has_later: is_partial, ..piece }, encoding);
         }
         buffer.drain(..length);

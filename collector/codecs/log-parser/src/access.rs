@@ -12,6 +12,8 @@ pub use fields::AccessFields;
 use crate::limits::LINE_IDS_BYTES_MAX;
 use crate::{level, plain};
 
+/// Two quoted values may come before the request, such as a forwarded address and an empty user.
+const QUOTES_MAX: usize = 5;
 const TRACEPARENT_BYTES: usize = 55;
 
 /// A line of an access log, divided at its request.
@@ -35,7 +37,11 @@ pub struct RequestLine<'t> {
 impl<'t> RequestLine<'t> {
     /// Looks at the first line of a text; `None` if that is no line of an access log.
     pub fn find(text: &'t str) -> Option<RequestLine<'t>> {
-        let start = text.get(..text.floor_char_boundary(LINE_IDS_BYTES_MAX))?.find('"')?;
+        let quotes = text.get(..text.floor_char_boundary(LINE_IDS_BYTES_MAX))?.match_indices('"');
+        quotes.take(QUOTES_MAX).find_map(|(start, _)| RequestLine::at_quote(text, start))
+    }
+
+    fn at_quote(text: &'t str, start: usize) -> Option<RequestLine<'t>> {
         let (before, from_quote) = text.split_at_checked(start)?;
         let before = before.strip_suffix(' ').filter(|before| !before.contains('\n'))?;
         let from_quote = from_quote.lines().next()?;
@@ -54,7 +60,8 @@ impl<'t> RequestLine<'t> {
         let last_word = self.before.rsplit(' ').next()?;
         let follows_header = last_word == "-" || last_word.starts_with(|first: char| first.is_ascii_digit());
         // Envoy writes dashes for a TCP connection. The common format has whatever was sent in place of a request.
-        let is_request = request.contains(" HTTP/") || request == "- - -" || self.has_common_time();
+        let is_common = self.has_common_time() && !self.client.is_empty() && self.between.is_empty();
+        let is_request = request.contains(" HTTP/") || request == "- - -" || is_common;
         (is_request && (follows_time || follows_header)).then_some(RequestLine { request, status, after, ..self })
     }
 
@@ -94,7 +101,7 @@ impl<'t> RequestLine<'t> {
 
     /// True for `05/Jan/2027:10:00:00`.
     fn has_common_time(&self) -> bool {
-        self.time.as_bytes().get(2) == Some(&b'/')
+        matches!(self.time.as_bytes(), [_, _, b'/', _, _, _, b'/', ..])
     }
 }
 

@@ -44,8 +44,8 @@ pub(crate) const MESSAGE_KEY: &[u8] = b"message";
 pub(crate) const ERROR_KEY: &[u8] = b"error";
 /// A record has one of these if its body was the field `message`.
 const SHIPPER_KEYS: [&[u8]; 4] = [b"agent.ephemeral_id", b"fromhost", b"FACILITY", b"syslog.facility"];
-/// A record has one of these if its attributes were read from its line.
-const ACCESS_LOG_KEYS: [&[u8]; 3] = [b"remote_addr", b"protocol", b"upstream_addr"];
+/// A record has one of these, or `protocol=HTTP/…`, if its attributes were read from its line.
+const ACCESS_LOG_KEYS: [&[u8]; 2] = [b"remote_addr", b"upstream_addr"];
 /// A shorter secret is not followed.
 const DISTINCT_BYTES_MIN: usize = 6;
 
@@ -85,7 +85,8 @@ pub(crate) fn is_from_shipper(record: &[u8], number: u32) -> bool {
 
 /// True for a log record whose attributes were read from the line of an access log.
 pub(crate) fn is_access_line(record: &[u8], number: u32) -> bool {
-    text_attributes(record, number).any(|(key, _)| ACCESS_LOG_KEYS.contains(&key))
+    text_attributes(record, number)
+        .any(|(key, value)| ACCESS_LOG_KEYS.contains(&key) || key == b"protocol" && value.starts_with(b"HTTP/"))
 }
 
 /// The keys and values of the attributes that are texts.

@@ -36,6 +36,8 @@ pub(super) enum Wrapper {
     Container {
         is_stderr: bool,
         is_partial: bool,
+        /// The text is in the line as it was written, and not in a JSON string.
+        is_cri: bool,
         /// The object that Docker writes for its log options `tag`, `labels` and `env`.
         attributes: String,
     },
@@ -163,14 +165,11 @@ fn describe_pod(pod_and_container: &str, resource: &mut Attributes<'_, '_>) {
     }
 }
 
-/// The bytes of the text in a line that [`cri`] has opened. `None` for Docker's JSON, which is text as a whole.
-pub(super) fn cri_bytes(line: &[u8]) -> Option<&[u8]> {
-    if line.starts_with(b"{") {
-        return None;
-    }
+/// The bytes of the text in a line that [`cri`] has opened.
+pub(super) fn cri_bytes(line: &[u8]) -> &[u8] {
     let text = line.splitn(4, |byte| *byte == b' ').nth(3).unwrap_or_default();
     let text = text.strip_suffix(b"\n").unwrap_or(text);
-    Some(text.strip_suffix(b"\r").unwrap_or(text))
+    text.strip_suffix(b"\r").unwrap_or(text)
 }
 
 /// Reads `2026-12-29T10:00:00.1Z stdout F text`.
@@ -182,7 +181,7 @@ fn cri(line: &str) -> Option<Entry> {
     Some(Entry {
         time: Some(Timestamp::parse_rfc3339(time)?),
         text: parts.next().unwrap_or("").to_owned(),
-        wrapper: Wrapper::Container { is_stderr, is_partial: tag == "P", attributes: String::new() },
+        wrapper: Wrapper::Container { is_stderr, is_partial: tag == "P", is_cri: true, attributes: String::new() },
         ..Entry::default()
     })
 }
@@ -209,6 +208,7 @@ fn docker(line: &str) -> Option<Entry> {
         wrapper: Wrapper::Container {
             is_stderr: is_stderr(stream?)?,
             is_partial: !text.ends_with('\n'),
+            is_cri: false,
             attributes: attributes.to_owned(),
         },
         text: text.strip_suffix("\r\n").or_else(|| text.strip_suffix('\n')).unwrap_or(&text).to_owned(),

@@ -11,7 +11,11 @@ pub(super) enum Framing {
     Start,
     /// A bracket, with which a time may begin too.
     AfterBracket,
-    /// The file is no array.
+    /// A bracket and a brace, as Python and Node.js print them too.
+    AfterBrace,
+    /// The closing bracket. Another array may follow.
+    AfterArray,
+    /// The rest of the file is no array.
     Lines,
     BetweenObjects,
     /// Something else between the objects. It ends with its line.
@@ -29,20 +33,19 @@ impl Framing {
     /// The state at the end of any line of the file that begins with these bytes.
     pub(super) fn from_head(head: &[u8]) -> Framing {
         let mut framing = Framing::Start;
+        let mut has_array = false;
         for byte in head {
             framing = framing.after(*byte).0;
-            if framing.is_array() {
-                return Framing::BetweenObjects;
-            }
             if framing == Framing::Lines {
-                break;
+                return framing;
             }
+            has_array |= framing.is_array();
         }
-        Framing::Lines
+        if has_array { Framing::BetweenObjects } else { Framing::Lines }
     }
 
     pub(super) fn is_array(self) -> bool {
-        !matches!(self, Framing::Start | Framing::AfterBracket | Framing::Lines)
+        !matches!(self, Framing::Start | Framing::AfterBracket | Framing::AfterBrace | Framing::Lines)
     }
 
     /// The length of the line that these bytes end; `None` if it goes on after them.
@@ -64,11 +67,20 @@ impl Framing {
     fn after(self, byte: u8) -> (Framing, bool) {
         let is_break = byte == b'\n';
         match self {
-            Framing::Start if byte == b'[' => (Framing::AfterBracket, false),
-            Framing::Start if byte.is_ascii_whitespace() || MARK_BYTES.contains(&byte) => (self, is_break),
-            Framing::AfterBracket if byte.is_ascii_whitespace() => (self, false),
-            Framing::AfterBracket | Framing::BetweenObjects if byte == b'{' => (Framing::InObject { depth: 1 }, false),
-            Framing::Start | Framing::AfterBracket | Framing::Lines => (Framing::Lines, is_break),
+            Framing::Start | Framing::AfterArray | Framing::BetweenObjects if byte == b'[' => {
+                (Framing::AfterBracket, false)
+            }
+            Framing::Start | Framing::AfterArray if byte.is_ascii_whitespace() || MARK_BYTES.contains(&byte) => {
+                (Framing::Start, is_break)
+            }
+            Framing::AfterBracket | Framing::AfterBrace if byte.is_ascii_whitespace() => (self, false),
+            Framing::AfterBracket if byte == b'{' => (Framing::AfterBrace, false),
+            Framing::AfterBrace if byte == b'"' => (Framing::InString { depth: 1, is_escaped: false }, false),
+            Framing::Start | Framing::AfterBracket | Framing::AfterBrace | Framing::AfterArray | Framing::Lines => {
+                (Framing::Lines, is_break)
+            }
+            Framing::BetweenObjects if byte == b'{' => (Framing::InObject { depth: 1 }, false),
+            Framing::BetweenObjects if byte == b']' => (Framing::AfterArray, true),
             Framing::BetweenObjects if is_punctuation(byte.into()) => (self, is_break),
             // No valid string has a line break, so the object was cut off.
             Framing::BetweenObjects | Framing::InText | Framing::InString { .. } if is_break => {

@@ -9,38 +9,40 @@ use model::LineSyntax;
 
 /// Whether the times at the start of a file's lines are kubectl's. A logger may write the same, so the first clear line decides.
 #[derive(Debug, Default)]
-pub(super) struct Stamps(Prefixes);
+pub(super) struct Stamps {
+    verdict: Prefixes,
+    /// A line had a level right after the time, so the two may be a logger's header.
+    may_be_header: bool,
+}
 
 impl Stamps {
     /// Opens a line that has kubectl's time, and no other wrapper.
     pub(super) fn open(&mut self, line: &str, now: Timestamp) -> Option<Entry> {
-        if self.0 == Prefixes::Absent {
+        if self.verdict == Prefixes::Absent {
             return None;
         }
         let Some((time, text)) = split_stamp(line) else {
-            if self.0 == Prefixes::Unknown && looks_logged(line, now) {
-                self.0 = Prefixes::Absent;
+            if self.verdict == Prefixes::Unknown && (self.may_be_header || looks_logged(line, now)) {
+                self.verdict = Prefixes::Absent;
             }
             return None;
         };
-        if self.0 == Prefixes::Unknown {
-            self.0 = judge(line, text, now);
+        if self.verdict == Prefixes::Unknown && self.shows_wrapper(line, text, now) {
+            self.verdict = Prefixes::Present;
         }
-        (self.0 == Prefixes::Present).then(|| Entry { text: text.to_owned(), time: Some(time), ..Entry::default() })
+        let is_wrapper = self.verdict == Prefixes::Present;
+        is_wrapper.then(|| Entry { text: text.to_owned(), time: Some(time), ..Entry::default() })
     }
-}
 
-/// What one line shows, given its text after the time.
-fn judge(line: &str, text: &str, now: Timestamp) -> Prefixes {
-    if looks_logged(text, now) || LineSyntax::new(text.as_bytes()) == LineSyntax::Logfmt {
-        Prefixes::Present
-    } else if LineReader::default().severity(line).is_some() {
-        // The time and the level are one header.
-        Prefixes::Absent
-    } else if text.starts_with([' ', '\t']) {
-        Prefixes::Present
-    } else {
-        Prefixes::Unknown
+    /// Whether no logger would have written the time before this text.
+    fn shows_wrapper(&mut self, line: &str, text: &str, now: Timestamp) -> bool {
+        if !self.may_be_header && (looks_logged(text, now) || LineSyntax::new(text.as_bytes()) == LineSyntax::Logfmt) {
+            return true;
+        }
+        let has_level = LineReader::default().severity(line).is_some();
+        self.may_be_header |= has_level;
+        // A logger gives the lines of a stack trace no time.
+        !has_level && text.starts_with([' ', '\t'])
     }
 }
 

@@ -32,7 +32,7 @@ impl<'t> RequestLine<'t> {
             fields.add_envoy(self.after);
         } else {
             fields.add_client(self.client);
-            if !self.time.is_empty() && !self.between.contains(' ') {
+            if self.has_common_time() && !self.client.is_empty() && !self.between.contains(' ') {
                 fields.add_text("vhost", self.between);
             }
             fields.add_combined(self.after);
@@ -42,9 +42,9 @@ impl<'t> RequestLine<'t> {
 }
 
 impl<'t> AccessFields<'t> {
-    /// The first value of a key counts. A dash stands for none.
+    /// The first value of a key counts. A dash stands for none, and so do Apache's empty quotes.
     fn add_text(&mut self, key: &'t str, value: &'t str) {
-        if !key.is_empty() && !matches!(value, "" | "-") && self.texts.iter().all(|(known, _)| *known != key) {
+        if !key.is_empty() && !matches!(value, "" | "-" | "\"\"") && self.texts.iter().all(|(known, _)| *known != key) {
             self.texts.push((key, value));
         }
     }

@@ -41,6 +41,15 @@ fn the_variants_of_the_combined_format_have_its_fields() {
 }
 
 #[test]
+fn a_quoted_value_may_come_before_the_request() {
+    check(
+        r#"10.0.0.7 - "" [15/Jan/2027:07:59:00 +0000] "GET / HTTP/1.1" 401 5"#,
+        "warn",
+        "status:401 bytes:5 method=GET path=/ protocol=HTTP/1.1 remote_addr=10.0.0.7",
+    );
+}
+
+#[test]
 fn envoy_and_istio_have_their_flags_duration_and_upstream() {
     let request = "method=GET path=/pay/7 protocol=HTTP/1.1";
     check(
@@ -87,7 +96,11 @@ fn a_request_behind_the_header_of_a_logger_has_fields_and_keeps_its_level() {
 
 #[test]
 fn a_request_within_a_sentence_is_no_access_log() {
-    for line in [r#"we sent "GET / HTTP/1.1" 500 times"#, r#"[07:59:00] retry 3 "the job" 500 times"#] {
+    for line in [
+        r#"we sent "GET / HTTP/1.1" 500 times"#,
+        r#"[07:59:00] retry 3 "the job" 500 times"#,
+        r#"[01/15/2027 10:00:00] Uploaded "report final.pdf" 512 KB"#,
+    ] {
         assert!(read("/edge.log", line, 9).concat().ends_with(&format!("{{edge}} {line}")));
     }
 }

@@ -31,7 +31,14 @@ fn each_object_of_an_array_is_a_record() {
 
 #[test]
 fn an_array_is_read_on_from_the_offset_that_was_written() {
-    let text = format!("[\n  {}\n]\n", EVENTS.join(",\n  "));
+    check_resumed(&format!("[\n  {}\n]\n", EVENTS.join(",\n  ")), &wanted());
+    let [first, _, third] = EVENTS;
+    let want: Vec<String> = wanted().into_iter().step_by(2).collect();
+    check_resumed(&format!("[{first},{third}]"), &want);
+}
+
+#[track_caller]
+fn check_resumed(text: &str, want: &[String]) {
     let open =
         |offset| LogFile::new(Origin::new("", Some("a"), Vec::new()), FileSettings::in_zone(SEOUL), None, offset);
     for stop in 0..text.len() {
@@ -43,7 +50,7 @@ fn an_array_is_read_on_from_the_offset_that_was_written() {
         second.learn(text.as_bytes(), out.now());
         second.push(text.as_bytes().get(usize::try_from(offset).unwrap()..).unwrap(), &mut out);
         second.finish(&mut out);
-        assert_eq!(logs(out), wanted(), "stopped after {stop} bytes");
+        assert_eq!(logs(out), want, "stopped after {stop} bytes");
     }
 }
 
@@ -51,4 +58,22 @@ fn an_array_is_read_on_from_the_offset_that_was_written() {
 fn what_is_no_object_in_an_array_is_kept() {
     let records = read("/a.json", "[{\"a\":1},\n\"text\",\n{\"b\":\"cut\n{\"c\":3}, {\"d\":", 7);
     assert_eq!(records, ["{a} {\"a\":1}", "{a} \"text\",", "{a} {\"b\":\"cut", "{a} {\"c\":3}", "{a} {\"d\":"]);
+}
+
+#[test]
+fn the_lines_after_an_array_or_a_printed_list_are_unchanged() {
+    let record = "[2027-01-15 16:59:00] ERROR x\n\tat a.B(B.java:1)";
+    for (start, kept) in [(r#"[{"id":1}]"#, r#"{"id":1}"#), ("[{'id': 1}]", "[{'id': 1}]")] {
+        let records = read("/a.log", &format!("{start}\n{record}\n"), 7);
+        assert!(
+            matches!(&records[..], [first, second] if first.ends_with(kept) && second.contains(record)),
+            "{records:#?}"
+        );
+    }
+}
+
+#[test]
+fn an_array_may_hold_the_lines_of_docker() {
+    let text = r#"[{"log":"paid","stream":"stdout","time":"2027-01-15T07:59:00Z"}]"#;
+    assert_eq!(read("/a.json", text, 7), ["07:59:00Z {a log.iostream=stdout} paid"]);
 }

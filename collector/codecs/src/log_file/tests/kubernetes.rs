@@ -36,6 +36,14 @@ fn the_prefix_of_kubectl_names_the_pod_and_changes_nothing_else() {
 }
 
 #[test]
+fn an_indented_line_shows_the_times_of_kubectl_where_lines_begin_with_a_level() {
+    let crash = "Traceback (most recent call last):\n  File \"a.py\", line 1, in a\nKeyError: 'card'";
+    let records = read("/a.log", &prefixed(STAMP, &format!("INFO:     Started\n{crash}")), 1 << 20);
+    assert!(records.iter().any(|record| record.contains(crash)), "{records:#?}");
+    assert!(!records.concat().contains(STAMP), "{records:#?}");
+}
+
+#[test]
 fn each_pod_continues_its_own_records() {
     let text = "[pod/a-0/app] 2027-01-15 16:59:00 ERROR cannot run\n[pod/a-1/app] 2027-01-15 16:59:00 INFO up\n[pod/a-0/app] select 1\n";
     let records = read("/a.log", text, 7);
