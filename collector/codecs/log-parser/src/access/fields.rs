@@ -3,7 +3,7 @@
 use super::{RequestLine, quoted};
 use crate::limits::LINE_FIELDS_MAX;
 use crate::names::id_key;
-use std::net::SocketAddr;
+use core::net::SocketAddr;
 
 /// Istio writes up to this many details between Envoy's flags and its figures.
 const ISTIO_DETAILS_MAX: usize = 3;
