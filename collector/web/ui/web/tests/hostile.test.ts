@@ -112,7 +112,7 @@ afterAll(() => browser?.close());
 test('there are enough of them', () => expect(new Set(PAYLOADS).size).toBeGreaterThanOrEqual(150));
 
 test('none of them does anything on any page', { timeout: 300_000 }, async () => {
-  const { page, context, troubles } = await open(browser, '/ui/logs?since=5m');
+  const { page, context, troubles } = await open(browser, '/ui/logs?since=15m');
   const look = async (path: string, there: string) => {
     await page.goto(WEB + path);
     await page.locator(there).first().waitFor();
@@ -122,18 +122,18 @@ test('none of them does anything on any page', { timeout: 300_000 }, async () =>
       await page.waitForTimeout(50);
     }
   };
-  await look('/ui/logs?since=5m&wrap=1', '.log .time');
-  const response = (await (await fetch(`${WEB}/api/v1/logs/search?since=5m&limit=5000&q=level:error`)).json()) as {
+  await look('/ui/logs?since=15m&wrap=1', '.log .time');
+  const response = (await (await fetch(`${WEB}/api/v1/logs/search?since=15m&limit=5000&q=level:error`)).json()) as {
     records: { id: string; trace_id?: string }[];
   };
   const hostile = response.records.filter((record) => record.trace_id?.startsWith('aaaa'));
   expect(hostile.length).toBe(PAYLOADS.length);
   // Each is opened once, with all its fields.
-  await look('/ui/logs?since=5m&q=level:error', '.log .time');
+  await look('/ui/logs?since=15m&q=level:error', '.log .time');
   for (const [index, record] of response.records.entries()) {
     await page.evaluate(
       ({ position, top }) => {
-        history.replaceState(null, '', `/ui/logs?since=5m&q=level:error&open=${position}`);
+        history.replaceState(null, '', `/ui/logs?since=15m&q=level:error&open=${position}`);
         dispatchEvent(new PopStateEvent('popstate'));
         scrollTo(0, top);
       },
@@ -141,17 +141,17 @@ test('none of them does anything on any page', { timeout: 300_000 }, async () =>
     );
     await page.locator('.record').waitFor();
   }
-  await look('/ui/services?since=5m', '.services tbody tr');
+  await look('/ui/services?since=15m', '.services tbody tr');
   const services = await page
     .locator('.services tbody th a')
     .evaluateAll((links) => links.map((link) => link.getAttribute('href') ?? ''));
   for (const path of services.filter((href) => href.startsWith('/ui/service')).filter((_, index) => index % 20 === 0))
     await look(path, '.service .book');
-  await look('/ui/traces?since=5m', '.found li');
-  await look('/ui/compare-traces?since=5m&selected=status:error', '.comparison .book');
+  await look('/ui/traces?since=15m', '.found li');
+  await look('/ui/compare-traces?since=15m&selected=status:error', '.comparison .book');
   for (const index of [0, 90, 120]) await look(`/ui/trace/${traceId(index)}`, '.spans li');
   for (const path of ['/ui/exceptions', '/ui/statements']) {
-    await look(`${path}?since=5m`, '.groups th a');
+    await look(`${path}?since=15m`, '.groups th a');
     await page.getByRole('button', { name: /^\d+ more$/ }).click();
     await page.locator('.groups th a').nth(60).waitFor();
     // Each is opened once.
@@ -164,7 +164,7 @@ test('none of them does anything on any page', { timeout: 300_000 }, async () =>
     await page.locator('.groups > tbody:last-child .group-detail').waitFor();
     expect(await accessibility(page), path).toEqual([]);
   }
-  await look('/ui/ingest?since=5m', '.senders tbody tr');
+  await look('/ui/ingest?since=15m', '.senders tbody tr');
   expect(await page.locator('.causes ul li').count()).toBeGreaterThan(3);
   await page.keyboard.press('v');
   await page.locator('dialog.views li a').first().waitFor();
