@@ -4,7 +4,7 @@ pub use codecs::MessageWriter;
 pub use codecs::deflate::deflate;
 pub use codecs::inflate::Coding;
 pub use codecs::log_file::{
-    Counts, DefaultZone, Encoding, FileSettings, LearnedTimes, LogFile, Origin, Regex, TimeFormat,
+    Counts, DefaultZone, Doubt, Encoding, FileSettings, LearnedTimes, LogFile, Origin, Regex, TimeFormat,
 };
 pub use codecs::otlp::response::{PartialSuccess, Status};
 pub use codecs::translation::RequestBuilder;

@@ -405,8 +405,9 @@ fn open_signal(
     admission: &Ingest,
     retention: &DirectoryRetention,
 ) -> Result<(RecordComponents, StorePlan), CollectorError> {
-    let part_settings =
-        PartSettings::SEALED.fit_into(budget.limit_bytes()).fit_into_queries(settings.api.query_memory_bytes);
+    let sizes = PartSettings::SEALED.fit_into(budget.limit_bytes()).fit_into_queries(settings.api.query_memory_bytes);
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    let part_settings = PartSettings { workers: maintenance::part_workers(cores), ..sizes };
     let dir = settings.data_dir.join(store_dir(signal));
     let store = RecordStore::open_for(id, signal, disk.clone(), &dir, part_settings).map(|store| {
         store.charging(admission.budget()).with_application_packages(settings.application_packages.clone())

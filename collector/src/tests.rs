@@ -3,6 +3,7 @@
 mod advice;
 mod api_document;
 mod constructs;
+mod copies;
 mod counted;
 mod deletes;
 mod explained_results;

@@ -218,26 +218,40 @@ fn an_alert_says_when_it_counts_sampled_records() {
 }
 
 #[test]
-fn the_level_is_learned_for_each_sender_by_every_way_in_and_again_at_a_replay() {
+fn the_rule_that_doctor_shows_reads_the_levels_by_every_way_in_and_a_replay_keeps_them() {
+    let without_rules = tempfile::tempdir().unwrap();
     let dir = tempfile::tempdir().unwrap();
-    let process = start(dir.path(), "rules: []", "");
-    let line =
-        |number: usize| format!("31.12.26 10:00:{number:02};till-3;{};order {number}", ["I", "D", "E"][number % 3]);
-    let lines: Vec<String> = (0..30).map(line).collect();
-    send_lines(&process, "otlp", &lines);
-    let values: Vec<Value> = lines.iter().map(|line| json!([now().0.to_string(), line])).collect();
-    let push = json!({ "streams": [{ "stream": { "app": "loki" }, "values": values }] });
-    assert_eq!(post(&process, "/loki/api/v1/push", &push.to_string()).status, 204);
-    let from_filebeat = |line: &String| json!({ "message": line, "agent": { "ephemeral_id": "1" } });
-    let documents = lines.iter().map(|line| format!("{{\"create\":{{}}}}\n{}\n", from_filebeat(line)));
-    assert_eq!(post(&process, "/elasticsearch/bulk/_bulk", &documents.collect::<String>()).status, 200);
-    send_lines(&process, "otlp", &[line(32)]);
+    let process = start(without_rules.path(), "rules: []", "");
+    send_levels_in_a_column(&process);
+    found(&process, "NOT level:*", 91);
+    let (_, printed) = run(&process, without_rules.path(), "doctor");
+    let advice = read(&process, "/api/v1/ingest/advice");
+    let unread = advice["advice"].as_array().unwrap().iter().filter(|advice| advice["problem"] == "unread_level");
+    let rules: Vec<&str> = unread.map(|advice| advice["name"].as_str().unwrap()).collect();
+    assert!(rules.len() == 3 && rules.iter().all(|rule| printed.contains(rule)), "{rules:?} in {printed}");
+    stopped_cleanly(process);
 
+    let process = start(dir.path(), &format!("rules: [{}]", rules.join(", ")), "");
+    send_levels_in_a_column(&process);
     check_levels(&process);
     process.kill().unwrap();
     let process = start(dir.path(), "rules: []", "");
     check_levels(&process);
     stopped_cleanly(process);
+}
+
+fn send_levels_in_a_column(process: &OutriggerProcess) {
+    let line =
+        |number: usize| format!("31.12.26 10:00:{number:02};till-3;{};order {number}", ["I", "D", "E"][number % 3]);
+    let lines: Vec<String> = (0..30).map(line).collect();
+    send_lines(process, "otlp", &lines);
+    let values: Vec<Value> = lines.iter().map(|line| json!([now().0.to_string(), line])).collect();
+    let push = json!({ "streams": [{ "stream": { "app": "loki" }, "values": values }] });
+    assert_eq!(post(process, "/loki/api/v1/push", &push.to_string()).status, 204);
+    let from_filebeat = |line: &String| json!({ "message": line, "agent": { "ephemeral_id": "1" } });
+    let documents = lines.iter().map(|line| format!("{{\"create\":{{}}}}\n{}\n", from_filebeat(line)));
+    assert_eq!(post(process, "/elasticsearch/bulk/_bulk", &documents.collect::<String>()).status, 200);
+    send_lines(process, "otlp", &[line(32)]);
 }
 
 #[track_caller]

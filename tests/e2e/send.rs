@@ -426,7 +426,7 @@ fn a_long_line_is_kept_in_marked_pieces() {
     let (code, printed) = Sender::start(&process, dir.path(), "app.log").end(dir.path());
     assert_eq!(code, 0, "{printed}");
     let (text, marks) = joined(&found(&process, "outrigger.split:*", 4));
-    assert!(text == format!("begin {} end", "\u{fffd}".repeat(600_000)));
+    assert!(text == format!("begin {} end", "%FF".repeat(600_000)));
     assert_eq!(marks, ["first", "middle", "middle", "last"]);
     found(&process, "next NOT outrigger.split:*", 1);
     stopped_cleanly(process);

@@ -6,7 +6,7 @@
 //! Source: "Bulk index or delete documents" in Elasticsearch's API reference.
 
 use crate::CodecError;
-use crate::limits::{INDEX_BYTES_MAX, RECORDS_MAX};
+use crate::limits::{DOCUMENT_ID_BYTES_MAX, INDEX_BYTES_MAX, RECORDS_MAX};
 use crate::otlp::records::{RejectReason, Rejection};
 use crate::protobuf::text;
 use crate::service_name;
@@ -39,6 +39,23 @@ impl Action {
             Action::Delete => "delete",
         }
     }
+}
+
+/// Where a document is to be stored. A missing text is empty.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct DocumentAddress<'a> {
+    /// The name of its index.
+    pub index: &'a str,
+    /// Its `_id`.
+    pub id: &'a str,
+}
+
+/// The action line of an item. Texts still have their escapes.
+#[derive(Debug, Clone, Copy)]
+struct ActionLine<'a> {
+    action: Action,
+    index: Option<&'a str>,
+    id: &'a str,
 }
 
 /// An item of a bulk request.
@@ -93,17 +110,20 @@ pub fn from_bulk(body: &[u8], index: &str, out: &mut RequestBuilder) -> Result<B
         // Most requests repeat one action line.
         let read = previous.filter(|(same, _)| *same == line).map(|(_, read)| read).or_else(|| parse_action(line));
         previous = read.map(|read| (line, read));
-        let (action, own_index, document) = match read {
-            Some((Action::Delete, own_index)) => (Action::Delete, own_index, None),
-            Some((action, own_index)) => (action, own_index, lines.next_if(|next| *next != line)),
+        let document = match read {
+            Some(ActionLine { action: Action::Delete, .. }) => None,
+            Some(_) => lines.next_if(|next| *next != line),
             None if items.is_empty() => return Err(CodecError::OtherProtocol(NO_ACTION)),
-            None => (Action::Index, None, Some(line)),
+            None => Some(line),
         };
+        let ActionLine { action, index: own_index, id } =
+            read.unwrap_or(ActionLine { action: Action::Index, index: None, id: "" });
         let document = if action != Action::Update { document } else { None };
         if let Some(document) = document {
             // An escape has at most six bytes for each byte of its value.
             let own_index = own_index.map(|written| json::unescaped(cut(written, 6 * INDEX_BYTES_MAX)));
-            write(document, own_index.as_deref().unwrap_or(index), out)?;
+            let id = json::unescaped(cut(id, 6 * (DOCUMENT_ID_BYTES_MAX + 1)));
+            write(document, DocumentAddress { index: own_index.as_deref().unwrap_or(index), id: &id }, out)?;
         }
         items.push(Item { action, is_record: document.is_some() });
         if items.len() > RECORDS_MAX as usize {
@@ -121,10 +141,10 @@ pub fn from_bulk(body: &[u8], index: &str, out: &mut RequestBuilder) -> Result<B
 ///
 /// # Errors
 /// When the body is empty, or grows beyond the builder's limit.
-pub fn from_document(body: &[u8], index: &str, out: &mut RequestBuilder) -> Result<(), CodecError> {
+pub fn from_document(body: &[u8], address: DocumentAddress<'_>, out: &mut RequestBuilder) -> Result<(), CodecError> {
     match body_text(body, out)?.trim() {
         "" => Err(CodecError::OtherProtocol("the request has no document")),
-        document => write(document, index, out),
+        document => write(document, address, out),
     }
 }
 
@@ -133,10 +153,10 @@ fn body_text<'b>(body: &'b [u8], out: &mut RequestBuilder) -> Result<Cow<'b, str
     if let Some(text) = text::checked(body) {
         return Ok(Cow::Borrowed(text));
     }
-    let length = text::lossy_length(body);
+    let length = text::escaped_length(body);
     out.hold(length)?;
     let mut copy = String::with_capacity(length);
-    text::push_lossy(body, &mut copy);
+    text::push_escaped(body, &mut copy);
     Ok(Cow::Owned(copy))
 }
 
@@ -153,26 +173,29 @@ fn split_lines(body: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Reads `{"create":{"_index":"logs"}}`. Clients add keys of their own at both levels.
-fn parse_action(line: &str) -> Option<(Action, Option<&str>)> {
+fn parse_action(line: &str) -> Option<ActionLine<'_>> {
     let mut found = None;
     json::members(line, &mut |key, value| {
         let mut actions = [Action::Index, Action::Create, Action::Update, Action::Delete].into_iter();
         if let Some(action) = actions.find(|action| action.name() == key && value.starts_with('{')) {
-            let mut index = None;
-            json::members(value, &mut |key, value| {
-                if index.is_none() && key == "_index" {
-                    index = json::string(value);
-                }
+            let mut read = ActionLine { action, index: None, id: "" };
+            json::members(value, &mut |key, value| match key {
+                "_index" if read.index.is_none() => read.index = json::string(value),
+                "_id" if value != "null" => read.id = json::string(value).unwrap_or(value),
+                _ => {}
             });
-            found = Some((action, index));
+            found = Some(read);
         }
     })?;
     found
 }
 
-fn write(document: &str, index: &str, out: &mut RequestBuilder) -> Result<(), CodecError> {
-    let index = cut(index, INDEX_BYTES_MAX);
-    let document = Document::read(document);
+fn write(document: &str, address: DocumentAddress<'_>, out: &mut RequestBuilder) -> Result<(), CodecError> {
+    let index = cut(address.index, INDEX_BYTES_MAX);
+    let mut document = Document::read(document);
+    if address.id.len() <= DOCUMENT_ID_BYTES_MAX {
+        document.id = address.id;
+    }
     out.keep_whole();
     out.reserve_scratch(document.scratch_bytes())?;
     out.resource(|resource| {

@@ -4,6 +4,7 @@ mod memory;
 
 pub use memory::{DECODERS, Decoder, Reserve};
 
+use crate::CodecError;
 use crate::inflate::{Coding, Inflater};
 use crate::limits;
 use crate::log_file::{FileSettings, LogFile, Origin};
@@ -13,7 +14,6 @@ use crate::otlp_json as json;
 use crate::protobuf::MessageWriter;
 use crate::remote_write::v2;
 use crate::translation::RequestBuilder;
-use crate::{CodecError, joined};
 use crate::{elasticsearch, exposition, loki, syslog, zipkin};
 use basics::{Timestamp, ignore_error};
 use log_parser::Bounds;
@@ -149,7 +149,7 @@ pub fn exposition(body: &[u8]) {
     }
 }
 
-/// A translation is sound OTLP with the records that it counted, also once its joined lines are separated.
+/// A translation is sound OTLP with the records that it counted, also once it is normalized.
 fn translated(signal: Telemetry, translate: impl FnOnce(&mut RequestBuilder) -> Result<(), CodecError>) {
     let mut out = RequestBuilder::new(RECEIVED);
     let Ok(()) = translate(&mut out) else { return };
@@ -163,10 +163,10 @@ fn translated(signal: Telemetry, translate: impl FnOnce(&mut RequestBuilder) -> 
     };
     assert_eq!(validation.received as usize, count);
     check_decodes(signal, &request, &validation);
-    if validation.has_joined_lines {
-        let separated = joined::separate(&request).expect("what was validated is protobuf");
-        assert!(separated.len() <= joined::separated_bytes_max(&request).expect("it was separated"));
-        otlp_protobuf(signal, &separated);
+    if let Some((normalized, _)) =
+        crate::normalize::normalize_unmasked(&request, &validation, &limits(signal), RECEIVED)
+    {
+        otlp_protobuf(signal, &normalized);
     }
 }
 

@@ -9,8 +9,8 @@
 //! What is not here: reading bodies, charging the memory budget, choosing status codes, writing to any store.
 //!
 //! Start at [`otlp::records::validate`], or at [`remote_write::validate`] for what Prometheus sends; [`inflate::Inflater`]
-//! comes before it and [`otlp::response`] after it. The crate `mask` rewrites a request without its secrets, and
-//! [`log_parser`] completes decoded log records.
+//! comes before it and [`otlp::response`] after it. [`normalize`] gives log records one form, the crate `mask`
+//! rewrites a request without its secrets, and [`log_parser`] completes decoded log records.
 //!
 //! [`loki`], [`elasticsearch`], [`zipkin`], [`syslog`] and [`log_file`] are translations into OTLP, which all use
 //! [`translation::RequestBuilder`]. [`exposition`] reads the pages of Prometheus exporters.
@@ -21,20 +21,19 @@ pub mod limits;
 pub mod deflate;
 pub mod elasticsearch;
 mod error;
-mod event_marks;
 pub mod exposition;
 mod histogram;
 pub mod inflate;
-pub mod joined;
-pub mod kubernetes_events;
 pub mod log_file;
 pub mod loki;
 mod new_attributes;
+pub mod normalize;
 pub mod otlp;
 pub mod otlp_json;
 mod protobuf;
 mod proxies;
 pub mod remote_write;
+mod renamed_keys;
 mod service_name;
 mod span_marks;
 pub mod syslog;

@@ -156,3 +156,6 @@ pub const LINE_WRITERS_MAX: usize = 256;
 pub const UNTIMED_LINES_MAX: usize = 1_000;
 /// A line whose wrapper has a time this much later was not written together with the record before it.
 pub const LINE_PAUSE_MAX: Duration = Duration::from_secs(1);
+
+/// Longest `_id` of a document, as in Elasticsearch. A document with a longer one is stored without it.
+pub const DOCUMENT_ID_BYTES_MAX: usize = 512;

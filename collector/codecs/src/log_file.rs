@@ -4,13 +4,14 @@
 //! learned from its first lines. Then the lines of one record are joined ([`record`]).
 //!
 //! Always true:
-//! - every line that is not blank ends up in a record, and each writer holds at most a few of [`LINE_BYTES_MAX`];
+//! - every line that is neither blank nor the header of a table ends up in a record, and each writer holds at most a few of [`LINE_BYTES_MAX`];
 //! - a record without a time has that of the line before it, unless it was written later. Then it has the time of reading;
 //! - all records of the bytes before [`LogFile::written_offset`] are in a request.
 //!
 //! Start at [`LogFile::push`].
 
 mod compose;
+mod csv;
 mod entry;
 mod framing;
 mod journal;
@@ -22,7 +23,7 @@ mod slow_query;
 mod w3c;
 
 pub use encoding_rs::Encoding;
-pub use log_parser::layout::DefaultZone;
+pub use log_parser::layout::{DefaultZone, Doubt};
 pub use log_parser::time_format::TimeFormat;
 pub use origin::Origin;
 pub use regex::Regex;
@@ -32,12 +33,15 @@ use crate::protobuf::text;
 use crate::translation::{Piece, RequestBuilder, piece_length};
 use basics::Timestamp;
 use entry::{Entry, Wrapper};
-use framing::Framing;
-use log_parser::LineReader;
+use framing::{Cell, Framing};
 use log_parser::layout::Layout;
+use log_parser::{LineReader, crash};
 use model::{LineSyntax, Zone};
 use record::{Line, PendingRecord};
 use std::borrow::Cow;
+
+/// A character has at most one byte more than this.
+const CUT_BYTES_MAX: usize = 3;
 
 /// What the user has said about a file.
 #[derive(Debug, Clone)]
@@ -71,10 +75,16 @@ pub struct LogFile {
     prefixes: compose::Prefixes,
     stamps: kubectl::Stamps,
     columns: w3c::Columns,
+    /// Set once the header of a table is read.
+    table: Option<Box<csv::Table>>,
     fallback: Fallback,
     timed_lines: u64,
     reader: LineReader,
     counts: Counts,
+    /// The last line so far has no line break.
+    has_open_line: bool,
+    /// The guesses that [`LogFile::take_counts`] has returned.
+    reported: Vec<Doubt>,
 }
 
 /// What was learned about the times of a file.
@@ -100,7 +110,7 @@ enum Fallback {
 }
 
 /// What was read of a file.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Counts {
     /// Lines, including blank ones.
     pub lines: u64,
@@ -108,15 +118,18 @@ pub struct Counts {
     pub untimed: u64,
     /// Entries of the journal whose message `journalctl` has left out.
     pub omitted_messages: u64,
-    /// Lines with bytes that are not UTF-8, which were replaced.
+    /// Lines with bytes that are not UTF-8, which are escaped, or that do not fit the given encoding.
     pub undecodable: u64,
     /// The oldest and the newest time of a record.
     pub times: Option<(Timestamp, Timestamp)>,
+    /// The guesses that were made, each with the path of its file. That of a pipe is empty.
+    pub doubts: Vec<(String, Doubt)>,
 }
 
 impl Counts {
     /// Adds what was read later.
     pub fn add(&mut self, more: Counts) {
+        self.doubts.extend(more.doubts);
         self.lines += more.lines;
         self.untimed += more.untimed;
         self.undecodable += more.undecodable;
@@ -133,8 +146,8 @@ struct Writer {
     layout: Layout,
     /// The pieces so far of a line that a container runtime has split, and the offset of the first.
     pieces: Option<(Entry, u64)>,
-    /// Decodes those pieces as one text, because a runtime may cut within a character.
-    decoder: Option<encoding_rs::Decoder>,
+    /// Their bytes, if the runtime may have cut within a character. They are decoded as one text.
+    piece_bytes: Vec<u8>,
     /// Earlier pieces of that line have become a record.
     is_within_partial_line: bool,
     /// The record that further lines may continue.
@@ -151,12 +164,18 @@ impl FileSettings {
         FileSettings { zone: DefaultZone::Given(zone), time_format: None, record_start: None, encoding: None }
     }
 
-    /// The text of a line, and whether some of its bytes were replaced.
+    /// The length of `bytes` without the start of a character that is cut off.
+    fn whole_length(&self, bytes: &[u8]) -> usize {
+        let mut lengths = (bytes.len().saturating_sub(CUT_BYTES_MAX)..=bytes.len()).rev();
+        lengths.find(|length| !self.decode(bytes.get(..*length).unwrap_or_default()).1).unwrap_or(bytes.len())
+    }
+
+    /// The text of a line, and whether some of its bytes do not fit the encoding.
     fn decode<'b>(&self, bytes: &'b [u8]) -> (Cow<'b, str>, bool) {
         if let Some(encoding) = self.encoding {
             return encoding.decode_without_bom_handling(bytes);
         }
-        let line = text::lossy(bytes);
+        let line = text::escaped(bytes);
         let has_replaced = matches!(line, Cow::Owned(_));
         (line, has_replaced)
     }
@@ -169,22 +188,12 @@ impl Writer {
             name: name.to_owned(),
             layout,
             pieces: None,
-            decoder: None,
+            piece_bytes: Vec::new(),
             is_within_partial_line: false,
             pending: None,
             has_times: false,
             is_busy: false,
         }
-    }
-
-    /// The text of the next piece of a line, and whether some of its bytes were replaced. The start of a character is held back.
-    fn decode_piece(&mut self, bytes: &[u8], piece: Piece, encoding: &'static Encoding) -> (String, bool) {
-        let mut decoder = self.decoder.take().unwrap_or_else(|| encoding.new_decoder_without_bom_handling());
-        let capacity = decoder.max_utf8_buffer_length(bytes.len()).expect("a line is far shorter than usize::MAX");
-        let mut text = String::with_capacity(capacity);
-        let (_, _, has_replaced) = decoder.decode_to_string(bytes, &mut text, !piece.has_later);
-        self.decoder = piece.has_later.then_some(decoder);
-        (text, has_replaced)
     }
 }
 
@@ -203,10 +212,13 @@ impl LogFile {
             prefixes: compose::Prefixes::default(),
             stamps: kubectl::Stamps::default(),
             columns: w3c::Columns::default(),
+            table: None,
             fallback: Fallback::Unknown,
             timed_lines: 0,
             reader: LineReader::default(),
             counts: Counts::default(),
+            has_open_line: false,
+            reported: Vec::new(),
         }
     }
 
@@ -214,8 +226,22 @@ impl LogFile {
     pub fn learn(&mut self, head: &[u8], written: Timestamp) {
         if self.unfinished.1 > 0 {
             self.framing = Framing::from_head(head);
+            self.read_header(whole_lines(head).next().unwrap_or_default());
         }
         self.learn_layouts(head, written);
+    }
+
+    /// Takes the first line of the file for the header of a table, if it is one.
+    fn read_header(&mut self, line: &[u8]) {
+        self.table = self.header_table(line).map(Box::new);
+        if let Some(table) = &self.table {
+            self.framing = Framing::Table { delimiter: table.delimiter, cell: Cell::Open };
+        }
+    }
+
+    fn header_table(&self, line: &[u8]) -> Option<csv::Table> {
+        let may_be_table = self.origin.may_be_table && self.settings.record_start.is_none() && !self.framing.is_array();
+        may_be_table.then(|| csv::Table::from_header(&self.settings.decode(line).0))?
     }
 
     fn learn_layouts(&mut self, head: &[u8], written: Timestamp) {
@@ -297,6 +323,7 @@ impl LogFile {
             }
         }
         self.counts.lines += memchr::memchr_iter(b'\n', bytes).count() as u64;
+        self.has_open_line = bytes.last().map_or(self.has_open_line, |last| *last != b'\n');
     }
 
     /// Writes the records that were held back, because the writer has paused. Half a line stays.
@@ -323,15 +350,11 @@ impl LogFile {
     pub fn finish(&mut self, out: &mut RequestBuilder) {
         if !self.unfinished.0.is_empty() {
             self.end_whole_line(out);
-            self.counts.lines += 1;
         }
-        let encoding = self.settings.encoding.unwrap_or(encoding_rs::UTF_8);
+        self.counts.lines += u64::from(std::mem::take(&mut self.has_open_line));
         for index in 0..self.writers.len() {
-            let writer = self.writer(index);
-            let Some((mut entry, offset)) = writer.pieces.take() else { continue };
-            let (held_back, has_replaced) = writer.decode_piece(&[], Piece::WHOLE, encoding);
-            entry.text += &held_back;
-            self.counts.undecodable += u64::from(has_replaced);
+            let Some((mut entry, offset)) = self.writer(index).pieces.take() else { continue };
+            entry.text += &self.decode_pieces(index, Piece::WHOLE);
             self.add(entry, offset, out);
         }
         self.flush(out);
@@ -346,6 +369,16 @@ impl LogFile {
 
     /// What was read since the last call.
     pub fn take_counts(&mut self) -> Counts {
+        let doubts = match &self.table {
+            Some(table) => table.doubts(),
+            None => self.writers.iter().flat_map(|writer| writer.layout.doubts()).collect(),
+        };
+        for doubt in doubts {
+            if !self.reported.contains(doubt) {
+                self.reported.push(doubt.clone());
+                self.counts.doubts.push((self.origin.path().to_owned(), doubt.clone()));
+            }
+        }
         std::mem::take(&mut self.counts)
     }
 
@@ -419,28 +452,26 @@ impl LogFile {
         let offset = self.unfinished.1;
         let written = self.modified.unwrap_or(out.now());
         let bytes = buffer.get(..length).unwrap_or_default();
-        let (mut line, mut has_replaced) = self.settings.decode(bytes);
-        if self.framing.is_array() && !piece.has_earlier {
-            line = framing::element(&line).into();
-            if line.is_empty() {
-                buffer.drain(..length);
-                self.unfinished = (buffer, offset + length as u64);
-                return;
-            }
+        let (line, mut has_replaced) = self.settings.decode(bytes);
+        if offset == 0 && piece == Piece::WHOLE {
+            self.read_header(bytes);
         }
-        let mut entry = Entry { piece, ..self.open(&line, written) };
-        let index = self.writer_index(&entry);
-        let encoding = self.settings.encoding.unwrap_or(encoding_rs::UTF_8);
-        let writer = self.writer(index);
-        let is_partial = matches!(entry.wrapper, Wrapper::Container { is_partial: true, .. });
-        if matches!(entry.wrapper, Wrapper::Container { is_cri: true, .. }) && (is_partial || writer.decoder.is_some())
+        let entry = self.open_framed(&line, offset, piece, written);
+        let index = entry.as_ref().map_or(0, |entry| self.writer_index(entry));
+        if let Some(Entry { wrapper: Wrapper::Container { is_cri: true, is_partial, .. }, .. }) = entry
+            && (is_partial || !self.writer(index).piece_bytes.is_empty())
         {
-            let text = entry::cri_bytes(bytes);
-            (entry.text, has_replaced) = writer.decode_piece(text, Piece { has_later: is_partial, ..piece }, encoding);
+            self.writer(index).piece_bytes.extend_from_slice(entry::cri_bytes(bytes));
+            has_replaced = false;
         }
         buffer.drain(..length);
         self.unfinished = (buffer, offset + length as u64);
         self.counts.undecodable += u64::from(has_replaced);
+        let Some(mut entry) = entry else { return };
+        let is_partial = matches!(entry.wrapper, Wrapper::Container { is_partial: true, .. });
+        if !self.writer(index).piece_bytes.is_empty() {
+            entry.text = self.decode_pieces(index, Piece { has_later: is_partial, ..piece });
+        }
         self.counts.omitted_messages += u64::from(matches!(entry.wrapper, Wrapper::Journal { is_omitted: true, .. }));
         if offset >= self.learned_offset {
             self.observe(&entry, written);
@@ -460,6 +491,31 @@ impl LogFile {
             entry.piece.has_later |= is_partial;
             self.add(entry, first_offset, out);
         }
+    }
+
+    /// Opens a line, which may be an element of an array or a row of a table. `None` if it only frames the others.
+    fn open_framed(&mut self, line: &str, offset: u64, piece: Piece, written: Timestamp) -> Option<Entry> {
+        let zone = self.zone();
+        if let Some(table) = &mut self.table
+            && piece == Piece::WHOLE
+        {
+            return (offset > 0).then(|| table.open(line, &self.settings, zone, written));
+        }
+        if self.framing.is_array() && !piece.has_earlier {
+            let element = Some(framing::element(line)).filter(|element| !element.is_empty())?;
+            return Some(Entry { piece, ..self.open(&element, written) });
+        }
+        Some(Entry { piece, ..self.open(line, written) })
+    }
+
+    /// Takes the text of a writer's pieces. If a further piece follows, the start of a character is held back.
+    fn decode_pieces(&mut self, index: usize, piece: Piece) -> String {
+        let mut bytes = std::mem::take(&mut self.writer(index).piece_bytes);
+        let length = if piece.has_later { self.settings.whole_length(&bytes) } else { bytes.len() };
+        self.writer(index).piece_bytes = bytes.split_off(length);
+        let (text, has_replaced) = self.settings.decode(&bytes);
+        self.counts.undecodable += u64::from(has_replaced);
+        text.into_owned()
     }
 
     fn add(&mut self, entry: Entry, offset: u64, out: &mut RequestBuilder) {
@@ -496,7 +552,8 @@ impl LogFile {
         let written = self.modified.unwrap_or(out.now());
         let is_complete = line.is_whole && self.settings.record_start.is_none();
         let writer = self.writer(index);
-        if !line.is_whole {
+        // The `Fatal` in the headline of a crash is no column of levels.
+        if !line.is_whole && crash::uncaught(&line.entry.text, "").is_none() {
             line.entry.severity = writer.layout.severity(&line.entry.text, written);
         }
         writer.has_times |= line.time_in_text.is_some();

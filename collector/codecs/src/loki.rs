@@ -134,7 +134,7 @@ impl JsonPush<'_> {
         let mut labels = Labels::default();
         each_pair(reader, &mut self.buffers.1, |name, value| {
             labels.reserve(name.len() + value.len(), self.out)?;
-            labels.push(&text::lossy(name), &text::lossy(value));
+            labels.push(&text::escaped(name), &text::escaped(value));
             Ok(())
         })?;
         Ok(labels)

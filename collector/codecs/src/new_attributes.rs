@@ -4,10 +4,10 @@ use model::{AddedAttribute, AddedAttributes, AttributeRows, DecodedRecords, Text
 
 /// An attribute for the span in `row`.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct NewAttribute {
+pub(crate) struct NewAttribute<'t> {
     pub(crate) row: usize,
     pub(crate) key: NewKey,
-    pub(crate) text: &'static str,
+    pub(crate) text: &'t str,
 }
 
 /// The key of a new attribute, which also decides its place.
@@ -20,7 +20,7 @@ pub(crate) enum NewKey {
 }
 
 /// Inserts attributes, which are sorted by row and then by place. This copies all attributes of the batch, unless `new` is empty.
-pub(crate) fn insert(batch: &mut DecodedRecords, new: &[NewAttribute]) {
+pub(crate) fn insert(batch: &mut DecodedRecords, new: &[NewAttribute<'_>]) {
     if new.is_empty() {
         return;
     }

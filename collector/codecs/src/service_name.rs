@@ -6,8 +6,8 @@
 use chrono::NaiveDate;
 
 /// What follows the name of a log file, in any order and number.
-const EXTENSIONS: [&str; 13] =
-    ["log", "logs", "txt", "out", "err", "json", "jsonl", "ndjson", "csv", "gz", "old", "bak", "tmp"];
+const EXTENSIONS: [&str; 14] =
+    ["log", "logs", "txt", "out", "err", "json", "jsonl", "ndjson", "csv", "tsv", "gz", "old", "bak", "tmp"];
 /// Names of files that say less than the name of their folder, as in `nginx/access.log`.
 const GENERAL_NAMES: [&str; 12] = [
     "access",

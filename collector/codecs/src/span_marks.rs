@@ -18,7 +18,7 @@ use crate::new_attributes::{self, NewAttribute, NewKey};
 use basics::TextHash;
 use model::{
     AddedAttribute, AddedAttributes, CONNECT_CALL, DUPLICATE_CALL, DecodedRecords, ModelCallReader, Peer, PeerKind,
-    SENT_KIND_KEY, SpanKind, SpanStatus, ValueKind,
+    SENT_KIND_KEY, SpanKind, SpanStatus, ValueKind, conventions,
 };
 use std::collections::HashMap;
 
@@ -51,9 +51,9 @@ enum Meaning {
 
 fn key_meaning(key: &str) -> Option<Meaning> {
     Some(match key {
-        "http.response.status_code" | "http.status_code" => Meaning::HttpStatus,
+        _ if conventions::HTTP_STATUS.contains(&key) => Meaning::HttpStatus,
         "outcome" => Meaning::HttpOutcome,
-        "rpc.grpc.status_code" | "rpc.response.status_code" => Meaning::GrpcStatus,
+        _ if conventions::GRPC_STATUS.contains(&key) => Meaning::GrpcStatus,
         "error.type" => Meaning::ErrorType,
         "error" => Meaning::ErrorFlag,
         "db.query.text" | "db.statement" => Meaning::Statement,

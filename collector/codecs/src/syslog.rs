@@ -17,6 +17,7 @@ use crate::limits::TRANSLATED_ATTRIBUTES_MAX;
 use crate::protobuf::text;
 use crate::translation::{Attributes, COPIES_OF_LINE, HOST_NAME, Piece, RequestBuilder, SERVICE_NAME};
 use basics::Timestamp;
+use chrono::FixedOffset;
 use core::net::IpAddr;
 use log_parser::header_time::HeaderTime;
 use log_parser::limits::LINE_NAME_BYTES_MAX;
@@ -34,6 +35,10 @@ const FACILITIES: [&str; 24] = [
 
 /// The service of a message that names no program.
 const UNNAMED: &str = "syslog";
+/// The time of a message whose record may have another one.
+const SENT_TIME_KEY: &str = "syslog.timestamp";
+/// The offset from UTC in which that time was read, if neither the message nor the operator has named a zone.
+const GUESSED_ZONE_KEY: &str = "outrigger.guessed_zone";
 /// What a message takes besides its text while a batch is translated: its parts, its sender and time, and its record.
 const PARSED_MESSAGE_BYTES: usize = size_of::<Message<'_>>() + 128;
 
@@ -59,6 +64,8 @@ pub(crate) struct Message<'t> {
     /// Eight times the facility, plus the severity.
     priority: Option<u8>,
     pub(crate) time: Option<HeaderTime>,
+    /// The time as it is written.
+    time_text: &'t str,
     pub(crate) host: &'t str,
     pub(crate) program: &'t str,
     pub(crate) process: &'t str,
@@ -85,7 +92,7 @@ impl MessageBatch {
             return;
         }
         let (message, _terminator) = frame.bytes.split_at(length);
-        text::push_lossy(message, &mut self.text);
+        text::push_escaped(message, &mut self.text);
         self.frames.push(BatchedFrame { peer, piece: frame.piece, end: self.text.len() });
     }
 
@@ -101,7 +108,7 @@ impl MessageBatch {
 
     /// The most that the batch holds while this message is added. Both copies of a buffer exist while it doubles.
     pub fn memory_bytes_with(&self, frame: &[u8]) -> usize {
-        3 * (self.text.len() + text::lossy_length(frame) + (self.frames.len() + 2) * size_of::<BatchedFrame>())
+        3 * (self.text.len() + text::escaped_length(frame) + (self.frames.len() + 2) * size_of::<BatchedFrame>())
     }
 
     /// About the limit that [`MessageBatch::translate`] needs, in bytes.
@@ -125,7 +132,8 @@ impl MessageBatch {
         for (((peer, message), time), frame) in messages.iter().zip(times).zip(&self.frames) {
             out.reserve_scratch(COPIES_OF_LINE * (message.text.len() + message.data.len()))?;
             out.next_is(frame.piece);
-            message.write(*peer, time, out);
+            let guessed_zone = message.time.zip(time).and_then(|(sent, time)| zones.guess(sent, time, out.now()));
+            message.write(*peer, time, guessed_zone, out);
         }
         out.check_size()
     }
@@ -177,7 +185,13 @@ impl<'t> Message<'t> {
         !self.host.is_empty() && !self.program.is_empty() && (self.is_certain || !self.process.is_empty())
     }
 
-    fn write(&self, peer: IpAddr, time: Option<Timestamp>, out: &mut RequestBuilder) {
+    fn write(
+        &self,
+        peer: IpAddr,
+        time: Option<Timestamp>,
+        guessed_zone: Option<FixedOffset>,
+        out: &mut RequestBuilder,
+    ) {
         out.resource(|resource| {
             resource.text(SERVICE_NAME, if self.program.is_empty() { UNNAMED } else { self.program });
             match self.host {
@@ -190,7 +204,10 @@ impl<'t> Message<'t> {
         let time = if rejected_time.is_some() { None } else { time };
         out.line(time, self.severity(), &unescaped(self.text), |attributes| {
             if let Some(sent) = rejected_time {
-                attributes.text("syslog.timestamp", &sent.to_string());
+                attributes.text(SENT_TIME_KEY, &sent.to_string());
+            } else if let Some(zone) = guessed_zone {
+                attributes.text(SENT_TIME_KEY, self.time_text);
+                attributes.text(GUESSED_ZONE_KEY, &zone.to_string());
             }
             self.each_field(&mut |key, value| attributes.text(key, value));
             write_process(self.process, attributes);
@@ -226,12 +243,12 @@ impl<'t> Message<'t> {
     /// Reads `1 TIME HOST PROGRAM PROCESS ID DATA TEXT`, where a dash is a missing value.
     fn rfc5424(rest: &'t str) -> Option<Message<'t>> {
         let mut parts = rest.strip_prefix("1 ")?.splitn(6, ' ');
-        let time = next_field(&mut parts)?;
+        let time_text = next_field(&mut parts)?;
         let host = next_field(&mut parts)?;
         let program = next_field(&mut parts)?;
         let process = next_field(&mut parts)?;
         let message_id = next_field(&mut parts)?;
-        let time = match time {
+        let time = match time_text {
             "" => None,
             written => Some(header_time::find(written, Timestamp(0))?),
         };
@@ -242,7 +259,8 @@ impl<'t> Message<'t> {
         };
         // rsyslog keeps the space that followed the tag.
         let text = text.strip_prefix(' ').unwrap_or(text).trim_start_matches('\u{feff}');
-        let message = Message { time, host, process, message_id, data, text, is_certain: true, ..Message::default() };
+        let message =
+            Message { time, time_text, host, process, message_id, data, text, is_certain: true, ..Message::default() };
         // A relay takes the code of a device's event for the name of a program.
         if program.starts_with('%') || device::is_event_code(program) {
             return Some(Message { event: program, ..message });
@@ -271,7 +289,7 @@ impl<'t> Message<'t> {
         let (tag, text) = after_host.split_once(' ').unwrap_or((after_host, ""));
         let name = tag.strip_suffix(':').unwrap_or(tag);
         let (program, process) = name.split_once('[').map_or((name, ""), |(name, id)| (name, id.trim_end_matches(']')));
-        let message = Message { time: Some(time), text: header, ..Message::default() };
+        let message = Message { time: Some(time), time_text: written, text: header, ..Message::default() };
         if is_program(program) && (tag.ends_with(':') || !process.is_empty()) {
             // `payment failed: no card` has the same form, so a file needs another sign. Applications write `Z` or
             // milliseconds, and syslog daemons an offset and microseconds.

@@ -29,7 +29,6 @@ use crate::otlp::schema::{
 use crate::protobuf::{Fields, MessageWriter};
 use basics::Timestamp;
 use log_parser::LineReader;
-use log_parser::access::RequestLine;
 use model::{Level, Severity, Value, json};
 use std::collections::BTreeMap;
 use std::ops::{Range, RangeInclusive};
@@ -41,8 +40,8 @@ const SPLIT: &str = "outrigger.split";
 
 /// The copies that are made of a line while it is unescaped and read, for each of its bytes.
 pub(crate) const COPIES_OF_LINE: usize = 12;
-/// The same for the texts of a resource. Each byte may become U+FFFD, and three buffers that double hold the result.
-pub(crate) const COPIES_OF_RESOURCE: usize = 48;
+/// The same for the texts of a resource. Each byte may become an escape, and three buffers that double hold the result.
+pub(crate) const COPIES_OF_RESOURCE: usize = 64;
 
 /// The most that the messages around the records of one resource take.
 const ENVELOPE_BYTES: usize = 24;
@@ -438,7 +437,7 @@ impl RequestBuilder {
         }
     }
 
-    /// Appends a line that a file, syslog or a shipper delivered, with the fields of an access log.
+    /// Appends a line that a file, syslog or a shipper delivered.
     ///
     /// `priority` is the name of a syslog severity. Programs that pass on the output of others give everything `info` or
     /// `notice`, so the line's own level outranks these two. The priority is then kept as an attribute.
@@ -449,27 +448,17 @@ impl RequestBuilder {
         text: &str,
         attributes: impl FnOnce(&mut Attributes<'_, '_>),
     ) {
-        let access = RequestLine::find(text);
-        let of_status = access.and_then(|request| request.implied_severity());
         let (severity, severity_text) = match Level::parse(priority) {
-            None => (of_status.unwrap_or(0), ""),
-            Some(Level::Info) => of_status
-                .or_else(|| self.reader.severity(text))
-                .map_or((Level::Info.lowest().0, priority), |severity| (severity, "")),
+            None => (0, ""),
+            Some(Level::Info) => {
+                self.reader.severity(text).map_or((Level::Info.lowest().0, priority), |severity| (severity, ""))
+            }
             Some(level) => (level.lowest().0, priority),
         };
         let is_outranked = Level::parse(priority).is_some_and(|sent| Severity(severity).level() != Some(sent));
         self.log(LogRecord { time, severity, severity_text, body: text.as_bytes() }, |out| {
             if is_outranked {
                 out.text("syslog.severity", priority);
-            }
-            if let Some(access) = access.map(|request| request.fields()) {
-                for (key, value) in &access.numbers {
-                    out.int(key, *value);
-                }
-                for (key, value) in &access.texts {
-                    out.text(key, value);
-                }
             }
             attributes(out);
         });

@@ -17,6 +17,7 @@ use crate::otlp::schema::{span, span_event, span_status};
 use crate::protobuf::{MessageWriter, text};
 use crate::translation::{Attributes, COPIES_OF_LINE, COPIES_OF_RESOURCE, RequestBuilder, SERVICE_NAME};
 use model::SpanKind;
+use model::conventions::{GRPC_STATUS, HTTP_STATUS};
 use std::borrow::Cow;
 
 const STATUS_OK: u64 = 1;
@@ -31,7 +32,7 @@ const RESOURCE_TAGS: [&str; 5] = [
     "deployment.environment.name",
 ];
 /// Tags that are numbers in OpenTelemetry.
-const NUMBER_TAGS: [&[u8]; 3] = [b"http.status_code", b"http.response.status_code", b"rpc.grpc.status_code"];
+const NUMBER_TAGS: [&[u8]; 3] = [HTTP_STATUS[0].as_bytes(), HTTP_STATUS[1].as_bytes(), GRPC_STATUS[1].as_bytes()];
 
 /// The memory of a tag or an annotation in a list that doubles.
 const PART_BYTES: usize = 3 * size_of::<(Text<'_>, Text<'_>)>();
@@ -96,9 +97,9 @@ impl<'a> Span<'a> {
         let annotation_bytes = self.annotations.iter().map(|(_, value)| value.len()).max().unwrap_or(0);
         out.reserve_scratch(self.part_bytes + COPIES_OF_RESOURCE * service_bytes + COPIES_OF_LINE * annotation_bytes)?;
         out.resource(|resource| {
-            resource.text(SERVICE_NAME, &text::lossy(&self.local.service));
+            resource.text(SERVICE_NAME, &text::escaped(&self.local.service));
             for (key, value) in resource_tags {
-                resource.text(key, &text::lossy(value));
+                resource.text(key, &text::escaped(value));
             }
         });
         // Annotations that are reported after a span has ended come without its time.
@@ -141,12 +142,12 @@ impl<'a> Span<'a> {
             }
             let digits = if NUMBER_TAGS.contains(&&**key) { text::checked(value) } else { None };
             match digits.and_then(|digits| digits.parse().ok()) {
-                Some(number) => out.int(&text::lossy(key), number),
+                Some(number) => out.int(&text::escaped(key), number),
                 None => out.bytes(key, value),
             }
         }
         if self.tag("peer.service").is_none() {
-            out.text("peer.service", &text::lossy(&self.remote.service));
+            out.text("peer.service", &text::escaped(&self.remote.service));
         }
         let ends = [
             (&self.local, "network.local.address", "network.local.port"),

@@ -8,6 +8,7 @@
 //! for processing the matches.
 
 mod amount;
+pub mod conventions;
 mod decoded_metrics;
 mod decoded_records;
 mod derived_field;
@@ -39,6 +40,7 @@ mod text_column;
 mod time_range;
 mod trace_query;
 mod value;
+mod worker_threads;
 mod zone;
 
 pub use amount::{Amount, AmountKind};
@@ -90,4 +92,5 @@ pub use trace_query::{
     Aggregate, BinaryOperator, MetricFunction, MetricStage, Relation, RelationKind, SpanExpr, Spanset, TraceMetric,
 };
 pub use value::{Value, ValueKind};
+pub use worker_threads::{Alone, WorkerThreads};
 pub use zone::{Present, TimeStep, Zone};

@@ -90,6 +90,11 @@ impl Stream {
         }
     }
 
+    /// Like [`Stream::resource_text`], for the first of several keys that the resource has.
+    pub fn resource_text_by(&self, keys: &[&str]) -> Option<&str> {
+        keys.iter().find_map(|key| self.resource_text(key))
+    }
+
     /// All values of an attribute in the first of scope and resource that has it.
     pub fn attribute_values<'a>(&'a self, key: &'a str) -> impl Iterator<Item = &'a Value> {
         let index = if find(&self.scope, key).is_some() { &self.scope } else { &self.resource };

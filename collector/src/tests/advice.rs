@@ -227,3 +227,27 @@ async fn recorded_senders_of_misleading_data_are_named() {
         assert_eq!(advice(&collector).await, [wanted]);
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sender_with_levels_in_an_unusual_place_is_given_the_rule_that_reads_them() {
+    let send_lines = async |collector: &Harness| {
+        let line = |number: usize| format!("07:59:00|till|{}|order {number}", ["I", "I", "W", "E"][number % 4]);
+        let records: Value = (0..40).map(|number| json!({ "body": { "stringValue": line(number) } })).collect();
+        let resource = json!({ "attributes": attributes(&json!({ "service.name": "kim's till" })) });
+        let logs = json!({ "resource": resource, "scopeLogs": [{ "logRecords": records }] });
+        send(collector, "/v1/logs", &json!({ "resourceLogs": [logs] })).await;
+    };
+    let collector = Harness::start();
+    send_lines(&collector).await;
+    assert!(collector.found("level:error").await.is_empty());
+    let (_, response) = collector.get("/api/v1/ingest/advice").await;
+    let unread = response["advice"].as_array().unwrap().iter().find(|advice| advice["problem"] == "unread_level");
+    let rule = unread.unwrap_or_else(|| panic!("{response}"))["name"].as_str().unwrap();
+    let setup = super::harness::Setup::default();
+    let rules = ingest_rules::parse_rules(&format!("rules: [{rule}]"), &|_| true).unwrap();
+    setup.ingest.rules.replace(rules);
+    let with_rule = Harness::open(setup);
+    send_lines(&with_rule).await;
+    assert_eq!(with_rule.found("level:error").await.len(), 10, "{rule}");
+    assert!(advice(&with_rule).await.iter().all(|advice| !advice.contains("level")));
+}

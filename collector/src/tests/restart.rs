@@ -279,3 +279,50 @@ mod suite_proofs {
         assert_eq!(collector.account().await["stored"], taken);
     }
 }
+
+/// Lines that each stage of admission leaves alone or changes.
+const STAGED_LINES: [&str; 9] = [
+    "2027-01-15 16:59:00,123 ERROR no card\njava.lang.IllegalStateException: no\n\tat a.B.c(B.java:1)",
+    r#"10.0.0.7 - kim [15/Jan/2027:07:59:00 +0000] "GET /pay?token=abcdefgh12345678 HTTP/1.1" 503 19"#,
+    r#"{"level":"warn","msg":"slow","order":7,"password":"hunter2"}"#,
+    r#"{"level":"info","msg":"paid","order":8,"kind":"parsed"}"#,
+    "level=info msg=health",
+    "login with password=hunter2",
+    "결제 완료 7",
+    "07:59:00|till|E|order 7",
+    "",
+];
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_replay_gives_the_records_that_admission_gave_whatever_its_stages_changed() {
+    const RULES: [&str; 4] = [
+        "{ name: drop, query: health, steps: [drop: true] }",
+        "{ name: json, query: parsed, steps: [parse: json] }",
+        r"{ name: till, query: 'NOT level:*', steps: [parse: 'regex /till.(?<level>\w+)/'] }",
+        "{ name: idle, query: absent, steps: [drop: true] }",
+    ];
+    for chosen in [0b0000, 0b1000, 0b0001, 0b0110, 0b1111] {
+        let rules: Vec<_> = (0..RULES.len()).filter(|bit| chosen >> bit & 1 == 1).map(|bit| RULES[bit]).collect();
+        let setup = Setup::default();
+        let rules = ingest_rules::parse_rules(&format!("rules: [{}]", rules.join(", ")), &|_| true).unwrap();
+        setup.ingest.rules.replace(rules);
+        let collector = Harness::open(setup);
+        // Every seventeenth subset of the lines, in both codings, and at times beside a rejected record.
+        for subset in (1..1_usize << STAGED_LINES.len()).step_by(17) {
+            let lines = (0..STAGED_LINES.len()).filter(|bit| subset >> bit & 1 == 1);
+            let mut records: Vec<_> = lines.map(|bit| record(STAGED_LINES[bit])).collect();
+            if subset % 3 == 0 {
+                records.insert(0, LogRecord { time_unix_nano: 5, ..record(STAGED_LINES[1]) });
+            }
+            let body = encoded_request(records);
+            let (coding, body) = if subset % 2 == 0 { ("gzip", gzip(&body)) } else { ("identity", body) };
+            assert_eq!(
+                collector.post(&[("content-type", PROTOBUF), ("content-encoding", coding)], body).await.status,
+                200
+            );
+        }
+        let admitted = everything(&collector).await;
+        assert!(admitted.len() > 100);
+        assert_eq!(everything(&Harness::open(collector.setup().copied())).await, admitted, "rules {chosen:b}");
+    }
+}

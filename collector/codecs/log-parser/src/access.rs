@@ -77,13 +77,6 @@ impl<'t> RequestLine<'t> {
         Some(RequestLine { request, status, is_haproxy: true, ..self })
     }
 
-    /// The severity number that the status implies. `None` if the line states a level.
-    pub fn implied_severity(&self) -> Option<u8> {
-        let has_failure_flags = self.response_flags().is_some_and(level::has_failure_flags);
-        let implied = level::from_status(self.status, has_failure_flags);
-        (!plain::has_level(self.before)).then_some(implied.lowest().0)
-    }
-
     /// Envoy's reasons for a failure, or a dash. They stand where other proxies have a size.
     pub(crate) fn response_flags(&self) -> Option<&'t str> {
         let word = self.after.split(' ').next()?;

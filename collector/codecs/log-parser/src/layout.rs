@@ -6,29 +6,29 @@
 //! - what was learned from the first [`LAYOUT_LINES`] is kept. Later lines can only add a format;
 //! - a time that is clear by itself ([`header_time`]) is read under any layout, since programs share files.
 //!
-//! Start at [`Layout::observe`] and [`Layout::time`]. [`SenderLayouts`] keeps a layout for each sender of a collector.
+//! Start at [`Layout::observe`] and [`Layout::time`]. [`level_pattern`] applies the same to the stored lines of an agent.
 
 mod calendar;
+mod doubt;
 mod formats;
 mod level_field;
-mod senders;
+mod level_pattern;
 
 use crate::header_time;
 use crate::limits::{
-    LAYOUT_FORMATS_MAX, LAYOUT_LINES, LINE_AGE_MAX, LINE_HEADER_BYTES_MAX, SENDER_CANDIDATES_MAX, SENDER_LINES,
-    TIME_FIELD_BYTES, UNTIMED_LINES_PER_TIME_MAX,
+    LAYOUT_FORMATS_MAX, LAYOUT_LINES, LINE_AGE_MAX, LINE_HEADER_BYTES_MAX, UNTIMED_LINES_PER_TIME_MAX,
 };
 use crate::plain::{self, has_colours, push_without_colours};
 use crate::time_format::{ShownTime, TimeFormat};
 use basics::Timestamp;
 use calendar::Calendar;
 pub use calendar::{DefaultZone, date_in_name};
+pub use doubt::Doubt;
 use formats::TimeField;
 pub use level_field::may_state_problem;
 use level_field::{LevelField, Surroundings};
+pub use level_pattern::level_pattern;
 use model::Zone;
-pub(crate) use senders::{LineOrigin, UnreadLines};
-pub use senders::{SenderLayouts, TenantLayouts};
 use std::borrow::Cow;
 
 /// What is known about the plain lines of one writer.
@@ -49,16 +49,8 @@ pub struct Layout {
     has_levels: bool,
     is_mostly_untimed: bool,
     calendar: Calendar,
-    source: Source,
-}
-
-/// Where the lines of a layout come from.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Source {
-    /// A file, all of whose lines are seen.
-    File,
-    /// An agent. Only the lines without a usual level are seen, which may be the rows of a table within a message.
-    Sender,
+    /// The guesses that were made so far, one of each kind.
+    doubts: Vec<Doubt>,
 }
 
 impl Layout {
@@ -75,13 +67,8 @@ impl Layout {
             has_levels: false,
             is_mostly_untimed: false,
             calendar: Calendar::new(zone),
-            source: Source::File,
+            doubts: Vec::new(),
         }
-    }
-
-    /// The zone does not matter here, since the time of a line only marks where its fields begin.
-    fn for_sender() -> Layout {
-        Layout { source: Source::Sender, ..Layout::new(DefaultZone::Given(Zone::Utc), None) }
     }
 
     /// Learns from a line, unless enough were seen. `written` is when the file was last written.
@@ -94,9 +81,6 @@ impl Layout {
             if !self.candidates.contains(&candidate) {
                 self.candidates.push(candidate);
             }
-        }
-        if self.source == Source::Sender {
-            self.candidates.truncate(SENDER_CANDIDATES_MAX);
         }
         self.sample.push(header.into_owned());
         self.observed_lines += 1;
@@ -167,17 +151,13 @@ impl Layout {
         self.times.iter().map(|field| field.format.to_string()).collect()
     }
 
-    fn has_enough_lines(&self) -> bool {
-        match self.source {
-            Source::File => self.observed_lines >= LAYOUT_LINES,
-            Source::Sender => self.observed_lines >= SENDER_LINES,
-        }
+    /// The guesses that it has made. The list only grows.
+    pub fn doubts(&self) -> &[Doubt] {
+        &self.doubts
     }
 
-    /// An upper estimate of its allocations.
-    fn memory_bytes(&self) -> usize {
-        let sample_bytes = self.sample.capacity() * (size_of::<String>() + LINE_HEADER_BYTES_MAX);
-        sample_bytes + (self.candidates.len() + self.times.len()) * TIME_FIELD_BYTES
+    fn has_enough_lines(&self) -> bool {
+        self.observed_lines >= LAYOUT_LINES
     }
 
     fn shown_time(&mut self, line: &str, written: Timestamp) -> Option<ShownTime> {
@@ -234,16 +214,18 @@ impl Layout {
             self.times = formats::choose(&self.candidates, &self.sample, written);
         }
         let timed = self.sample.iter().filter(|header| self.find_time(header, written).is_some()).count();
-        self.is_mostly_untimed = self.source == Source::File && self.sample.len() > timed * UNTIMED_LINES_PER_TIME_MAX;
+        self.is_mostly_untimed = self.sample.len() > timed * UNTIMED_LINES_PER_TIME_MAX;
         let headers = self.sample.iter().map(String::as_str);
         let records: Vec<_> =
             headers.filter_map(|header| Some((header, self.surroundings(header, written)?))).collect();
-        self.level = match self.source {
-            Source::File => LevelField::learn(&records),
-            Source::Sender => LevelField::learn_strictly(&records),
-        };
+        self.level = LevelField::learn(&records);
         let with_level = records.iter().filter(|(header, _)| plain::has_level(header)).count();
         self.has_levels = self.level.is_some() || 2 * with_level >= records.len().max(1);
+        for doubt in doubt::find(self, written) {
+            if self.doubts.iter().all(|known| std::mem::discriminant(known) != std::mem::discriminant(&doubt)) {
+                self.doubts.push(doubt);
+            }
+        }
         if is_complete {
             self.sample = Vec::new();
             self.candidates = Vec::new();
@@ -256,6 +238,7 @@ impl Layout {
 pub struct TimeGuesser {
     /// How the previous text was read. Trying all formats takes a hundred times as long as trying that one.
     previous: Guess,
+    doubt: Option<Doubt>,
 }
 
 #[derive(Debug, Default)]
@@ -274,8 +257,17 @@ impl TimeGuesser {
             return Some(time);
         }
         let candidates = formats::candidates(text, now);
-        self.previous = formats::best(&candidates, &[text], now).cloned().map_or(Guess::Clear, Guess::Field);
+        let best = formats::best(&candidates, &[text], now);
+        if self.doubt.is_none() {
+            self.doubt = best.and_then(|chosen| doubt::date_order(chosen, &candidates, &[text], now));
+        }
+        self.previous = best.cloned().map_or(Guess::Clear, Guess::Field);
         self.read_like_previous(text, now)
+    }
+
+    /// The first guess that it has made.
+    pub fn doubt(&self) -> Option<&Doubt> {
+        self.doubt.as_ref()
     }
 
     fn read_like_previous(&self, text: &str, now: Timestamp) -> Option<ShownTime> {

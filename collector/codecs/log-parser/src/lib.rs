@@ -8,8 +8,8 @@
 //! Always true:
 //! - nothing that was sent is changed or removed, except that the service of a line replaces a placeholder such as
 //!   `service.name=unknown_service`;
-//! - the result depends only on the records and the [`Bounds`], so a replay of the write-ahead log repeats it. The one
-//!   exception is a level that only the sender's earlier lines show ([`fill_with_layouts`]);
+//! - the result depends only on the records and the [`Bounds`], so a replay of the write-ahead log repeats it, and a rule sees
+//!   what a search sees;
 //! - a line is read once, into buffers that serve the whole request;
 //! - the records stay within the memory that validation estimated. An exception or a stream that would not fit is left
 //!   out, and its text is still in the record.
@@ -40,13 +40,12 @@ pub mod time_format;
 
 pub use bounds::Bounds;
 pub use line_reader::LineReader;
-pub use names::{id_key, is_level_key};
+pub use names::{id_key, is_level_key, is_time_key, may_name_service};
 pub use reader::{span_id, trace_id};
 pub use resource::{is_resource_key_of_lines, may_name_resource};
 
 use bounds::Allowance;
 use exception::Exceptions;
-use layout::{LineOrigin, TenantLayouts, UnreadLines};
 use model::limits::{ATTRIBUTE_CHARGE_BYTES, KEY_CHARGE_BYTES, RECORD_CHARGE_BYTES};
 use model::{DecodedRecords, LineSyntax, TextColumn, ValueKind};
 use reader::{Reader, SentFields};
@@ -55,12 +54,6 @@ use time::Window;
 
 /// Completes decoded log records, each by itself.
 pub fn fill(batch: &mut DecodedRecords, bounds: &Bounds) {
-    fill_with_layouts(batch, bounds, None);
-}
-
-/// Like [`fill`]. A plain line that shows no level by itself gets the one at the position where its sender's lines have theirs.
-pub fn fill_with_layouts(batch: &mut DecodedRecords, bounds: &Bounds, layouts: Option<TenantLayouts<'_>>) {
-    let mut unread = layouts.map(|layouts| UnreadLines::new(layouts, &batch.attributes, bounds.received));
     let names: Vec<_> = batch.attributes.keys.iter().map(|key| names::classify(key)).collect();
     let has_names = names.iter().flatten().any(|name| !name.meaning.is_only_a_clue());
     let has_names_for_all = names.iter().flatten().any(|name| !name.meaning.is_only_for_lines());
@@ -111,20 +104,10 @@ pub fn fill_with_layouts(batch: &mut DecodedRecords, bounds: &Bounds, layouts: O
                     exceptions.add(row, &reader.texts, &mut allowance);
                 }
             }
-            if let Some(unread) = &mut unread
-                && let Some(header) = reader.unread_header()
-            {
-                let origin =
-                    LineOrigin { row, stream: *stream, streams: &batch.streams, attributes: &batch.attributes };
-                *severity = unread.offer(header, origin).unwrap_or(0);
-            }
         }
         if let Some(texts) = &mut severity_texts {
             texts.push(severity_text);
         }
-    }
-    if let Some(unread) = unread {
-        unread.finish(&mut batch.severity);
     }
     if let Some(texts) = severity_texts {
         batch.severity_text = texts;

@@ -57,22 +57,7 @@ pub const CLOCK_BACK_MAX: Duration = Duration::from_secs(65 * 60);
 /// How long after its time a line may reach its file and still show the writer's zone.
 pub const WRITE_DELAY_MAX: Duration = Duration::from_secs(5);
 
-/// The lines from which the layout of a sender is learned.
+/// The lines of a sender that are searched for a column of levels.
 pub const SENDER_LINES: usize = 64;
-/// The lines after which that layout is first used. In fewer, words of the messages could pass for a column of levels.
+/// In fewer different lines, words of the messages could pass for such a column.
 pub const SENDER_LINES_MIN: usize = 8;
-/// Most readings of a sender's times that are compared; further ones are ignored. An ambiguous date has six.
-pub const SENDER_CANDIDATES_MAX: usize = 12;
-/// An upper estimate of one such reading.
-pub const TIME_FIELD_BYTES: usize = 512;
-
-/// The memory for the layouts of all senders, outside the memory budget. Those that were not used for longest are learned again.
-pub const SENDER_LAYOUTS_BYTES: usize = 4 * 1024 * 1024;
-
-/// How long a sender's layout may find no level before it is learned again, since a deployment may have changed the format.
-pub const SENDER_LAYOUT_UNUSED_MAX: Duration = Duration::from_secs(10 * 60);
-
-/// Most lines in one second from which the layouts of senders are learned. Further lines are read with what is known.
-pub const STUDIED_LINES_PER_SECOND: usize = 1_024;
-/// The share of [`STUDIED_LINES_PER_SECOND`] that one tenant may take.
-pub const TENANT_STUDIED_LINES_PER_SECOND: usize = STUDIED_LINES_PER_SECOND / 2;

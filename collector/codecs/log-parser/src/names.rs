@@ -285,3 +285,18 @@ pub fn id_key(key: &str) -> Option<&'static str> {
     let ids = [(Meaning::TraceId, "trace_id"), (Meaning::SpanId, "span_id"), (Meaning::Traceparent, "traceparent")];
     ids.into_iter().find(|(known, _)| *known == meaning).map(|(_, name)| name)
 }
+
+/// True for a key under which loggers write the time.
+pub fn is_time_key(key: &str) -> bool {
+    classify(key).is_some_and(|name| matches!(name.meaning, Meaning::Time | Meaning::SerilogTime))
+}
+
+/// Whether an attribute with this key can give a record another service. `is_text` is true if its value is a string.
+pub fn may_name_service(key: &str, is_text: bool) -> bool {
+    let Some(Name { meaning, .. }) = classify(key) else { return false };
+    if let Meaning::Text(text) = meaning {
+        return !text.is_of_exception();
+    }
+    let is_entered = meaning == Meaning::Object && !is_text;
+    is_entered || matches!(meaning, Meaning::Log | Meaning::Parsed | Meaning::EcsVersion | Meaning::KongLatency)
+}

@@ -4,7 +4,7 @@
 
 use crate::access::RequestLine;
 use crate::clues::{self, Clues};
-use crate::limits::{EXCEPTION_TEXT_BYTES_MAX, LINE_FIELDS_MAX, LINE_HEADER_BYTES_MAX, LINE_NAME_BYTES_MAX};
+use crate::limits::{EXCEPTION_TEXT_BYTES_MAX, LINE_FIELDS_MAX, LINE_NAME_BYTES_MAX};
 use crate::names::{self, Meaning, Name, Text};
 use crate::time::{self, Window};
 use crate::{crash, exception, ids, level, plain};
@@ -174,8 +174,6 @@ pub(crate) struct Reader {
     /// The record has one of OpenTelemetry's attributes for an exception.
     pub(crate) has_sent_exception: bool,
     is_line: bool,
-    /// The start of the record's plain line, if that has no level.
-    unread_header: String,
     window: Window,
     severity: Best<u8>,
     severity_text: String,
@@ -198,7 +196,6 @@ impl Reader {
         self.trace_id = Best::unless_sent(sent.has_trace_id);
         self.span_id = Best::unless_sent(sent.has_span_id);
         self.texts.clear();
-        self.unread_header.clear();
         self.is_line = sent.is_line;
         self.window = window;
         (self.is_access_log, self.has_failure_flags, self.is_serilog, self.has_sent_exception) = Default::default();
@@ -213,11 +210,6 @@ impl Reader {
         let implied = status.map(|status| level::from_status(status, self.has_failure_flags));
         let implied = if self.is_serilog && self.severity.rank > 0 { Some(Level::Info) } else { implied };
         implied.map(|level| (level.lowest().0, ""))
-    }
-
-    /// The start of the plain line of a record that has no severity. The line may be within the JSON of an agent.
-    pub(crate) fn unread_header(&self) -> Option<&str> {
-        (!self.unread_header.is_empty() && self.severity().is_none()).then_some(&self.unread_header)
     }
 
     /// Reads a record's attributes. `names` has the meaning of each key of `rows`.
@@ -316,11 +308,6 @@ impl Reader {
         {
             self.request(&request);
         }
-        if self.lacks_level() {
-            let (start, _) = line.split_at(line.floor_char_boundary(LINE_HEADER_BYTES_MAX));
-            self.unread_header.clear();
-            self.unread_header.push_str(start.lines().next().unwrap_or_default());
-        }
     }
 
     /// Whether neither the sender nor the text so far has stated a level.
@@ -366,7 +353,6 @@ impl Reader {
         } else if self.lacks_level() && self.clues.level().is_none() && !self.is_serilog {
             // A logger would have written a level, so this is a shipper's document, such as Logstash's, and the message its line.
             self.inner_line(line, source);
-            self.unread_header.clear();
         }
     }
 

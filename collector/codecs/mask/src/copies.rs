@@ -1,7 +1,7 @@
 //! Says which values of a record are copies of a masked field.
 //!
-//! A translation copies `hostname` to `host.name`, the client of an access log to `remote_addr`, and a shipper's `message` to the
-//! body. `outrigger send` translates before it sends, so a copy is recognised here by its value, whatever the protocol was.
+//! A translation copies `hostname` to `host.name` and a shipper's `message` to the body, and admission copies the client of an
+//! access log to `remote_addr`. `outrigger send` translates before it sends, so a copy is recognised here by its value, whatever the protocol was.
 //!
 //! Always true: a value that may be equal by chance, such as the password `postgres`, is followed only into the fields that
 //! translations copy to, and only for a field that the operator named.
@@ -48,6 +48,8 @@ const SHIPPER_KEYS: [&[u8]; 4] = [b"agent.ephemeral_id", b"fromhost", b"FACILITY
 const ACCESS_LOG_KEYS: [&[u8]; 2] = [b"remote_addr", b"upstream_addr"];
 /// A shorter secret is not followed.
 const DISTINCT_BYTES_MIN: usize = 6;
+/// A shorter piece of an access log's line is equal to others by chance.
+const PIECE_BYTES_MIN: usize = 3;
 
 /// An attribute of a resource, and the fields that it may be a copy of.
 pub(crate) struct ResourceCopy {
@@ -76,6 +78,14 @@ pub(crate) fn distinct_part(secret: &str) -> Option<&str> {
     let is_number = word.parse::<f64>().is_ok();
     let is_marker = word.contains(crate::TAGGED_MARKER);
     (word.len() >= DISTINCT_BYTES_MIN && has_sign && !is_number && !is_marker).then_some(word)
+}
+
+/// The pieces of a secret in the line of an access log that may have become attributes.
+pub(crate) fn access_line_pieces(secret: &str) -> impl Iterator<Item = &str> {
+    let words = secret.split([' ', '"', '?', '=']);
+    // An address becomes a field without its port.
+    let pieces = words.flat_map(|word| [Some(word), word.rsplit_once(':').map(|(address, _)| address)]).flatten();
+    pieces.filter(|piece| piece.len() >= PIECE_BYTES_MIN && !crate::MARKER.contains(piece))
 }
 
 /// True for a log record whose body was the field `message`. `number` is that of its attributes.

@@ -105,7 +105,7 @@ fn equal_requests_differ_unless_their_times_tell_them_apart() {
         let mut out = RequestBuilder::new(basics::Timestamp(now));
         for second in seconds {
             let document = format!(r#"{{"@timestamp":"2027-01-15T07:59:{second}Z"}}"#);
-            from_document(document.as_bytes(), "a", &mut out).unwrap();
+            from_document(document.as_bytes(), DocumentAddress { index: "a", id: "" }, &mut out).unwrap();
         }
         out.finish()
     };

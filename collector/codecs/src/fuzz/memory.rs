@@ -4,8 +4,8 @@
 
 use super::{PEER, RECEIVED};
 use crate::inflate::{Coding, InflateStep, Inflater, snappy_bytes, unsnap};
-use crate::joined;
 use crate::limits::{ATTRIBUTES_MAX, INFLATE_STEP_BYTES, RECORD_BYTES_MAX, RECORDS_MAX, VALUE_DEPTH_MAX};
+use crate::normalize::{Normalization, normalize};
 use crate::otlp::records::{RecordLimits, Validation, decode, decode_metrics, validate};
 use crate::remote_write::{self, v2};
 use crate::syslog::{Framer, MessageBatch, SenderZone, SenderZones};
@@ -93,16 +93,21 @@ fn otlp(signal: Telemetry, message: &[u8], held: u64, reserve: Reserve<'_>) -> R
     let working_bytes = Validation::working_bytes(message.len());
     reserve(held + working_bytes);
     let validation = validate(message, &limits(signal), RECEIVED)?;
-    if !validation.has_joined_lines {
+    let mut job = Normalization {
+        limits: &limits(signal),
+        received: RECEIVED,
+        bytes_max: REQUEST_BYTES_MAX,
+        masked: &|_| None,
+        reserve: &mut |bytes| {
+            reserve(held + bytes);
+            true
+        },
+    };
+    let Ok(Some((normalized, again))) = normalize(message, &validation, &mut job) else {
         return decode_records(signal, message, &validation, held, reserve);
-    }
-    reserve(held + 2 * working_bytes);
-    let held = held + joined::separated_bytes_max(message)? as u64;
-    reserve(held + 2 * working_bytes);
-    let separated = joined::separate(message)?;
-    let again = validate(&separated, &limits(signal), RECEIVED)?;
+    };
     drop(validation);
-    decode_records(signal, &separated, &again, held, reserve)
+    decode_records(signal, &normalized, &again, held + normalized.capacity() as u64, reserve)
 }
 
 fn decode_records(

@@ -3,10 +3,12 @@
 use super::kubectl::{self, Stamps};
 use super::{Origin, journal, slow_query, w3c};
 use crate::syslog::{self, Message};
-use crate::translation::document::Document;
+use crate::translation::document::{Document, SERVICE_KEYS};
 use crate::translation::{Attributes, HOST_NAME, LogRecord, Piece, RequestBuilder, SERVICE_NAME};
 use basics::Timestamp;
+use log_parser::limits::LINE_NAME_BYTES_MAX;
 use log_parser::pod_name;
+use model::logfmt::{self, RawValue};
 use model::{LineSyntax, Zone, json};
 
 /// A line, and what its wrapper says. A missing text is empty.
@@ -104,11 +106,15 @@ impl Entry {
                 self.wrapper,
                 Wrapper::None | Wrapper::Container { .. } | Wrapper::Compose { .. } | Wrapper::Pod { .. }
             );
-        let document = is_document.then(|| Document::read(text));
+        let mut document = is_document.then(|| Document::read(text));
+        if let Some(document) = &mut document {
+            document.severity = self.severity.unwrap_or(0);
+        }
         out.resource(|resource| {
             match (origin.service_for(&self.program), &document) {
                 (None, Some(document)) => document.describe(origin.file_service(), resource),
                 (service, _) => {
+                    let service = service.or_else(|| logfmt_service(text));
                     resource.text(SERVICE_NAME, service.unwrap_or(origin.file_service()));
                     resource.text(HOST_NAME, &self.host);
                 }
@@ -154,6 +160,23 @@ impl Entry {
         }
         syslog::write_process(&self.process, attributes);
     }
+}
+
+/// The service that a line of logfmt names, under the keys that a line of JSON may use for it.
+fn logfmt_service(text: &str) -> Option<&str> {
+    if LineSyntax::new(text.as_bytes()) != LineSyntax::Logfmt {
+        return None;
+    }
+    let mut service = None;
+    logfmt::walk(text.lines().next()?, &mut |key, value| {
+        if let RawValue::Plain(name) | RawValue::Quoted(name) = value
+            && SERVICE_KEYS.contains(&key)
+            && (1..=LINE_NAME_BYTES_MAX).contains(&name.len())
+        {
+            service.get_or_insert(name);
+        }
+    })?;
+    service
 }
 
 fn describe_pod(pod_and_container: &str, resource: &mut Attributes<'_, '_>) {

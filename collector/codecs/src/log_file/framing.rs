@@ -1,4 +1,5 @@
 //! Finds where the next line of a file ends. In a file that is a JSON array of objects, each object counts as one line.
+//! In a table, a line break within quotes does not end its row, unless tabs separate the values.
 
 /// UTF-8's byte order mark.
 const MARK_BYTES: [u8; 3] = [0xef, 0xbb, 0xbf];
@@ -27,6 +28,19 @@ pub(super) enum Framing {
         depth: usize,
         is_escaped: bool,
     },
+    Table {
+        delimiter: u8,
+        cell: Cell,
+    },
+}
+
+/// The position within a value of a table.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Cell {
+    /// At its start, or after a quote that may be the first of two.
+    Open,
+    Bare,
+    Quoted,
 }
 
 impl Framing {
@@ -45,7 +59,10 @@ impl Framing {
     }
 
     pub(super) fn is_array(self) -> bool {
-        !matches!(self, Framing::Start | Framing::AfterBracket | Framing::AfterBrace | Framing::Lines)
+        !matches!(
+            self,
+            Framing::Start | Framing::AfterBracket | Framing::AfterBrace | Framing::Lines | Framing::Table { .. }
+        )
     }
 
     /// The length of the line that these bytes end; `None` if it goes on after them.
@@ -67,6 +84,18 @@ impl Framing {
     fn after(self, byte: u8) -> (Framing, bool) {
         let is_break = byte == b'\n';
         match self {
+            Framing::Table { delimiter, cell } => {
+                let next = match cell {
+                    // Most writers of tabs quote nothing, so a value may just begin with a quote.
+                    Cell::Quoted if is_break && delimiter == b'\t' => Cell::Open,
+                    Cell::Quoted if byte == b'"' => Cell::Open,
+                    Cell::Quoted => Cell::Quoted,
+                    Cell::Open if byte == b'"' => Cell::Quoted,
+                    Cell::Open | Cell::Bare if byte == delimiter || is_break => Cell::Open,
+                    Cell::Open | Cell::Bare => Cell::Bare,
+                };
+                (Framing::Table { delimiter, cell: next }, is_break && next == Cell::Open)
+            }
             Framing::Start | Framing::AfterArray | Framing::BetweenObjects if byte == b'[' => {
                 (Framing::AfterBracket, false)
             }

@@ -98,5 +98,5 @@ fn text(value: &str) -> String {
             bytes.extend(text(element).bytes());
         }
     });
-    String::from_utf8_lossy(&bytes).into_owned()
+    crate::protobuf::text::escaped(&bytes).into_owned()
 }

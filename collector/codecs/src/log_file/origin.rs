@@ -6,6 +6,8 @@ use basics::Timestamp;
 use log_parser::layout::date_in_name;
 use log_parser::pod_name;
 
+const PATH_KEY: &str = "log.file.path";
+
 /// The resource of a file's records.
 #[derive(Debug, Clone, Default)]
 pub struct Origin {
@@ -16,6 +18,8 @@ pub struct Origin {
     /// The midnight of a date in the file's name, read as UTC.
     date: Option<Timestamp>,
     attributes: Vec<(String, String)>,
+    /// Its name has the extension `.csv` or `.tsv`.
+    pub(super) may_be_table: bool,
 }
 
 impl Origin {
@@ -26,9 +30,10 @@ impl Origin {
             file_service: service_name::from_path(path).to_owned(),
             date: path.rsplit('/').next().and_then(date_in_name),
             attributes,
+            may_be_table: is_table_name(path.rsplit('/').next().unwrap_or(path)),
         };
         let mut add = |key: &str, value: &str| origin.attributes.push((key.to_owned(), value.to_owned()));
-        add("log.file.path", path);
+        add(PATH_KEY, path);
         if let Some((namespace, pod, container)) = pod_in(path) {
             let workload = pod_name::workload(pod, None);
             let names = [("k8s.namespace.name", namespace), ("k8s.pod.name", pod), ("k8s.container.name", container)];
@@ -43,6 +48,10 @@ impl Origin {
     /// The service of a line of this program; `None` if neither the user, the path nor a wrapper names one.
     pub(super) fn service_for<'a>(&'a self, program: &'a str) -> Option<&'a str> {
         self.service.as_deref().or(Some(program).filter(|program| !program.is_empty()))
+    }
+
+    pub(super) fn path(&self) -> &str {
+        self.attributes.iter().rfind(|(key, _)| key == PATH_KEY).map_or("", |(_, path)| path)
     }
 
     pub(super) fn date(&self) -> Option<Timestamp> {
@@ -77,4 +86,14 @@ fn pod_in(path: &str) -> Option<(&str, &str, &str)> {
 /// Splits a name that has exactly two underscores.
 fn split_in_three(name: &str) -> Option<[&str; 3]> {
     <[&str; 3]>::try_from(name.split('_').collect::<Vec<_>>()).ok()
+}
+
+/// True also for `orders.csv.gz` and `orders.CSV.1`.
+fn is_table_name(name: &str) -> bool {
+    let is_added = |extension: &&str| {
+        matches!(*extension, "gz" | "zst" | "tar") || extension.starts_with(|first: char| first.is_ascii_digit())
+    };
+    let Some((_, extensions)) = name.split_once('.') else { return false };
+    let extension = extensions.rsplit('.').find(|extension| !is_added(extension)).unwrap_or_default();
+    extension.eq_ignore_ascii_case("csv") || extension.eq_ignore_ascii_case("tsv")
 }

@@ -1,8 +1,10 @@
 mod access_logs;
 mod arrays;
+mod doubts;
 mod formats;
 mod kubernetes;
 mod layouts;
+mod tables;
 
 use super::*;
 use crate::tests::translated::{CRASHES, builder, logs, with_ids};

@@ -43,7 +43,7 @@ impl Labels {
     pub(super) fn parse(written: &[u8], out: &mut RequestBuilder) -> Result<Labels, CodecError> {
         let mut labels = Labels::default();
         labels.reserve(written.len(), out)?;
-        let text = text::lossy(written);
+        let text = text::escaped(written);
         let text = text.trim();
         let mut rest = text.strip_prefix('{').and_then(|inner| inner.strip_suffix('}')).unwrap_or(text);
         while let Some((name, after)) = rest.split_once('=') {

@@ -10,7 +10,7 @@
 use super::schema::{
     any_value, export_request, key_value, log_record, resource, resource_records, scope_records, span, value_list,
 };
-use super::value::{KeyValue, Scalar, find_scalar, merge_value, read_key_value};
+use super::value::{BodyBytes, KeyValue, Scalar, find_scalar, merge_value, read_key_value};
 use crate::limits::{ATTRIBUTES_MAX, RECORD_BYTES_MAX, VALUE_DEPTH_MAX};
 use crate::protobuf::{Field, Fields, Malformation, MessageWriter, text};
 use basics::Timestamp;
@@ -49,6 +49,8 @@ pub struct Changes<'a> {
     pub severity: Option<u8>,
     /// Logs only.
     pub body: Option<Cow<'a, str>>,
+    /// The body of a further record, which has the times and the sent attributes of this one. Logs only.
+    pub second_body: Option<&'a str>,
     /// Logs only.
     pub trace_id: Option<[u8; 16]>,
     /// Logs only.
@@ -255,6 +257,12 @@ impl Changes<'_> {
             (Signal::Spans, None) => {}
         }
         out.end_short(open);
+        let Some(body) = self.second_body else { return Ok(()) };
+        let open = out.begin_about(scope_records::RECORDS, record.message.len());
+        let of_first = [log_record::BODY, log_record::SEVERITY_TEXT, log_record::TRACE_ID, log_record::SPAN_ID];
+        copy_except(record.message, out, |field| Ok(of_first.contains(&field.number)))?;
+        write_text(log_record::BODY, body, out);
+        out.end_short(open);
         Ok(())
     }
 
@@ -284,10 +292,10 @@ impl<'a> SentRecord<'a> {
     /// The body of a log record, or the name of a span.
     pub fn body(self) -> Option<FieldValue<'a>> {
         if self.signal == Signal::Spans {
-            return self.fields(span::NAME).last().map(|name| FieldValue::Text(text::lossy(name)));
+            return self.fields(span::NAME).last().map(|name| FieldValue::Text(text::escaped(name)));
         }
         if let Ok(Some(Scalar::Str(line))) = find_scalar(self.fields(log_record::BODY).last()?) {
-            return Some(FieldValue::Text(text::lossy(line)));
+            return Some(FieldValue::Text(text::escaped(line)));
         }
         let mut value = Value::Empty;
         for piece in self.fields(log_record::BODY) {
@@ -296,12 +304,23 @@ impl<'a> SentRecord<'a> {
         Some(value.into())
     }
 
+    /// The body of a log record if it is a string, and otherwise its protobuf.
+    pub(crate) fn body_bytes(self) -> BodyBytes<'a> {
+        BodyBytes::new(self.fields(log_record::BODY).last().unwrap_or_default())
+    }
+
+    /// Whether a log record has a severity number.
+    pub(crate) fn has_severity_number(self) -> bool {
+        let number = self.last_field(log_record::SEVERITY_NUMBER).and_then(|field| field.varint().ok());
+        number.is_some_and(|number| number != 0)
+    }
+
     /// The first attribute with this key.
     pub fn attribute(self, key: &str) -> Option<FieldValue<'a>> {
         self.fields(self.attributes_number()).find_map(|message| {
             let pair = KeyValue::find(message).ok().filter(|pair| pair.key == key.as_bytes())?;
             match find_scalar(pair.value.unwrap_or_default()) {
-                Ok(Some(Scalar::Str(value))) if !pair.is_split => Some(FieldValue::Text(text::lossy(value))),
+                Ok(Some(Scalar::Str(value))) if !pair.is_split => Some(FieldValue::Text(text::escaped(value))),
                 _ => read_key_value(message, 1).ok().map(|(_, value)| value.into()),
             }
         })
@@ -322,14 +341,13 @@ impl<'a> SentRecord<'a> {
 
     /// Whether a log record has a severity number, or the name of a level as its severity text.
     pub fn has_level(self) -> bool {
-        let number = self.last_field(log_record::SEVERITY_NUMBER).and_then(|field| field.varint().ok());
         let name = self.fields(log_record::SEVERITY_TEXT).last().and_then(text::checked);
-        number.is_some_and(|number| number != 0) || name.and_then(Level::parse).is_some()
+        self.has_severity_number() || name.and_then(Level::parse).is_some()
     }
 
     /// The W3C `tracestate` of a span; `None` for a log record.
     pub fn trace_state(self) -> Option<Cow<'a, str>> {
-        (self.signal == Signal::Spans).then(|| text::lossy(self.fields(span::TRACE_STATE).last().unwrap_or_default()))
+        (self.signal == Signal::Spans).then(|| text::escaped(self.fields(span::TRACE_STATE).last().unwrap_or_default()))
     }
 
     fn attributes_number(self) -> u32 {

@@ -1,4 +1,4 @@
-//! Requests with log records, spans or metrics: validated at admission, decoded after the write-ahead log. All signals
+//! Requests with log records, spans or metrics: validated, and then decoded. All signals
 //! are framed alike; only their records differ, and each kind has its own file. For metrics a record is a point, which
 //! is nested one level deeper.
 //!
@@ -23,7 +23,7 @@ mod span;
 mod streams;
 mod validate;
 
-pub use decode::decode;
+pub use decode::{decode, decode_and_read};
 pub use metric::decode_metrics;
 pub use metric::metric_points;
 pub use validate::validate;
@@ -68,10 +68,14 @@ pub struct Validation {
     pub decoding_bytes: u64,
     /// Some accepted record has neither a time nor an observed time.
     pub has_untimed: bool,
-    /// Some accepted record needs [`separate`](crate::joined::separate).
+    /// The most that one accepted record takes on its way into the columns.
+    pub scratch_bytes: u64,
+    /// Some accepted log record is two. This and the next two are the work of [`normalize`](crate::normalize).
     pub has_joined_lines: bool,
-    /// Some log records may be events of Kubernetes, which [`crate::kubernetes_events::normalize`] rewrites.
+    /// Some log records may be events of Kubernetes.
     pub may_have_events: bool,
+    /// Some accepted log record may have the line of an access log.
+    pub may_have_access_lines: bool,
     /// What is odd, but no reason to reject.
     pub notes: ValidationNotes,
     /// What is accepted of a remote write request besides floats.
@@ -85,6 +89,11 @@ impl Validation {
     pub fn working_bytes(request_bytes: usize) -> u64 {
         let rejections = size_of::<Rejection>() * records_max(request_bytes);
         (rejections + request_bytes.min(2 * LINE_BYTES_MAX)) as u64
+    }
+
+    /// The ordinals of the rejected records, ascending.
+    pub fn rejected_ordinals(&self) -> Vec<u32> {
+        self.rejected.iter().map(|rejection| rejection.ordinal).collect()
     }
 
     /// Notes a rejected record of a request of this length. A long list is allocated once.
@@ -118,7 +127,7 @@ fn records_max(request_bytes: usize) -> usize {
 /// Oddities of a request that its sender may want to hear of.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct ValidationNotes {
-    /// Texts in which something that is not UTF-8 is replaced by U+FFFD.
+    /// Texts in which bytes that are not UTF-8 are escaped.
     pub replaced_texts: u32,
     /// `key_strindex` and `string_value_strindex` fields, which have no meaning outside of profiles.
     pub string_indexes: u32,

@@ -44,7 +44,7 @@ fn read_partial(response: &[u8]) -> Result<PartialSuccess, Malformation> {
         while let Some(field) = fields.next()? {
             match field.number {
                 1 => partial.rejected = field.varint()?,
-                2 => partial.message = text::lossy(field.bytes()?).into_owned(),
+                2 => partial.message = text::escaped(field.bytes()?).into_owned(),
                 _ => {}
             }
         }
@@ -177,7 +177,7 @@ impl Status {
         while let Some(field) = fields.next()? {
             match field.number {
                 1 => status.code = field.varint_u32()?.cast_signed(),
-                2 => status.message = text::lossy(field.bytes()?).into_owned(),
+                2 => status.message = text::escaped(field.bytes()?).into_owned(),
                 3 => status.details.extend(read_detail(field.bytes()?)?),
                 _ => {}
             }
@@ -293,8 +293,8 @@ fn read_bad_request(message: &[u8]) -> Result<Vec<FieldViolation>, Malformation>
         let mut fields = Fields::new(field.bytes()?);
         while let Some(field) = fields.next()? {
             match field.number {
-                1 => violation.field = text::lossy(field.bytes()?).into_owned(),
-                2 => violation.description = text::lossy(field.bytes()?).into_owned(),
+                1 => violation.field = text::escaped(field.bytes()?).into_owned(),
+                2 => violation.description = text::escaped(field.bytes()?).into_owned(),
                 _ => {}
             }
         }

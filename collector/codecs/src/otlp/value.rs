@@ -29,8 +29,30 @@ const INT_TEXT_BYTES: u64 = 22;
 const DOUBLE_TEXT_BYTES: u64 = 32;
 /// The text form of bytes besides their base64, or of a list or missing value besides what is in it.
 const FRAME_TEXT_BYTES: u64 = 16;
-/// What U+FFFD takes in the place of a single byte.
-const REPLACEMENT_BYTES: u64 = 3;
+/// What a byte that is not UTF-8 takes as an escape.
+const REPLACEMENT_BYTES: u64 = text::ESCAPE_BYTES as u64;
+
+/// The body of a log record before it is decoded.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum BodyBytes<'a> {
+    /// A string, which may not be UTF-8.
+    Text(&'a [u8]),
+    /// The protobuf of a map, a list or bytes.
+    Nested(&'a [u8]),
+    Other,
+}
+
+impl<'a> BodyBytes<'a> {
+    /// Looks into an AnyValue.
+    #[inline]
+    pub(crate) fn new(message: &'a [u8]) -> BodyBytes<'a> {
+        match find_scalar(message) {
+            Ok(Some(Scalar::Str(text))) => BodyBytes::Text(text),
+            Ok(Some(Scalar::Empty | Scalar::Bool(_) | Scalar::Int(_) | Scalar::Double(_))) | Err(_) => BodyBytes::Other,
+            Ok(None) => BodyBytes::Nested(message),
+        }
+    }
+}
 
 impl Weight {
     /// Weighs a string that is kept as it is.

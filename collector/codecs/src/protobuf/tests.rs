@@ -113,9 +113,9 @@ fn what_is_written_is_walked_again() {
 
 #[test]
 fn what_is_not_utf_8_is_replaced() {
-    assert_eq!(text::lossy(b"plain"), "plain");
-    assert_eq!(text::lossy("é".repeat(100).as_bytes()), "é".repeat(100));
-    assert_eq!(text::lossy(b"a\xffb"), "a\u{fffd}b");
+    assert_eq!(text::escaped(b"plain"), "plain");
+    assert_eq!(text::escaped("é".repeat(100).as_bytes()), "é".repeat(100));
+    assert_eq!(text::escaped(b"a\xffb"), "a%FFb");
     let long = [&[b'x'; 100][..], b"\xed\xa0\x80"].concat();
     assert!(text::checked(&long).is_none(), "half a surrogate pair is no UTF-8");
 }
@@ -130,7 +130,7 @@ fn texts_that_are_checked_together_are_each_checked_on_their_own() {
         assert_eq!(texts.finish().iter().collect::<Vec<_>>(), want);
     };
     check(&[b"a", b"", "\u{e9}".as_bytes()], &["a", "", "\u{e9}"]);
-    check(&[b"a\xff", b"b"], &["a\u{fffd}", "b"]);
+    check(&[b"a\xff", b"b"], &["a%FF", "b"]);
     // Together these two are valid.
-    check(&[b"\xc3", b"\xa9"], &["\u{fffd}", "\u{fffd}"]);
+    check(&[b"\xc3", b"\xa9"], &["%C3", "%A9"]);
 }

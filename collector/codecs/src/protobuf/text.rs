@@ -1,13 +1,17 @@
 //! Strings whose sender promised UTF-8.
 //!
-//! A string that breaks the promise is kept with U+FFFD in the place of what cannot be read: one bad file name in
-//! one record is no reason to lose the batch, and refusing it would make its sender repeat it for ever.
+//! A string that breaks the promise is kept, with an escape such as `%B0` for each byte that cannot be read. One bad file
+//! name in one record is no reason to lose the batch, and refusing it would make its sender repeat it for ever.
+//! Unlike `\xb0`, that escape leaves a line of JSON valid.
 
 use model::TextColumn;
 use std::borrow::Cow;
 
 /// From this length on the vectorised check is faster than the standard library's.
 const VECTORISED_FROM_BYTES: usize = 64;
+
+/// What an escape takes in the place of a single byte.
+pub(crate) const ESCAPE_BYTES: usize = 3;
 
 /// The bytes as text when they are UTF-8.
 #[inline]
@@ -19,46 +23,41 @@ pub(crate) fn checked(bytes: &[u8]) -> Option<&str> {
     }
 }
 
-/// The bytes as text, with U+FFFD in the place of each sequence that is not UTF-8.
+/// The bytes as text, with an escape for each byte that is not UTF-8.
 #[inline]
-pub(crate) fn lossy(bytes: &[u8]) -> Cow<'_, str> {
+pub(crate) fn escaped(bytes: &[u8]) -> Cow<'_, str> {
     match checked(bytes) {
         Some(text) => Cow::Borrowed(text),
-        None => String::from_utf8_lossy(bytes),
+        None => {
+            let mut text = String::with_capacity(escaped_length(bytes));
+            push_escaped(bytes, &mut text);
+            Cow::Owned(text)
+        }
     }
 }
 
-/// The length of [`lossy`].
-pub(crate) fn lossy_length(bytes: &[u8]) -> usize {
+/// The length of [`escaped`].
+pub(crate) fn escaped_length(bytes: &[u8]) -> usize {
     if checked(bytes).is_some() {
         return bytes.len();
     }
-    let mut length = 0;
-    for chunk in bytes.utf8_chunks() {
-        length += chunk.valid().len();
-        if !chunk.invalid().is_empty() {
-            length += char::REPLACEMENT_CHARACTER.len_utf8();
-        }
-    }
-    length
+    bytes.utf8_chunks().map(|chunk| chunk.valid().len() + ESCAPE_BYTES * chunk.invalid().len()).sum()
 }
 
-/// Appends [`lossy`] without another copy.
-pub(crate) fn push_lossy(bytes: &[u8], out: &mut String) {
+/// Appends [`escaped`] without another copy.
+pub(crate) fn push_escaped(bytes: &[u8], out: &mut String) {
     if let Some(text) = checked(bytes) {
         return out.push_str(text);
     }
     for chunk in bytes.utf8_chunks() {
         out.push_str(chunk.valid());
-        if !chunk.invalid().is_empty() {
-            out.push(char::REPLACEMENT_CHARACTER);
-        }
+        out.extend(chunk.invalid().iter().copied().map(percent_encoding::percent_encode_byte));
     }
 }
 
-/// Like `lossy`, as an owned string.
+/// Like `escaped`, as an owned string.
 pub(crate) fn owned(bytes: &[u8]) -> Box<str> {
-    lossy(bytes).into()
+    escaped(bytes).into()
 }
 
 /// A column of texts that are checked together at the end. Checking a short text alone costs more than copying it.
@@ -81,13 +80,13 @@ impl UncheckedTexts {
         self.ends.push(u32::try_from(self.bytes.len()).expect("request limits keep a column under 4 GiB"));
     }
 
-    /// The texts, each as [`lossy`] reads it.
+    /// The texts, each as [`escaped`] reads it.
     pub(crate) fn finish(self) -> TextColumn {
         TextColumn::from_utf8(self.bytes, self.ends).unwrap_or_else(|(bytes, ends)| {
             let mut column = TextColumn::with_capacity(ends.len(), bytes.len());
             let mut start = 0;
             for end in ends.into_iter().map(|end| end as usize) {
-                column.push(&lossy(bytes.get(std::mem::replace(&mut start, end)..end).unwrap_or_default()));
+                column.push(&escaped(bytes.get(std::mem::replace(&mut start, end)..end).unwrap_or_default()));
             }
             column
         })

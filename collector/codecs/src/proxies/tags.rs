@@ -52,7 +52,7 @@ fn tag_from_key(key: &str) -> Option<Tag> {
         "http.url" | "url.full" => Tag::Url,
         "response_code_details" | "grpc.message" => Tag::Details,
         PROXY_REFUSAL_KEY => Tag::Refusal,
-        "http.status_code" | "http.response.status_code" => Tag::Status,
+        _ if model::conventions::HTTP_STATUS.contains(&key) => Tag::Status,
         "response_size" | "http.response.body.size" => Tag::ResponseBytes,
         _ => return None,
     })

@@ -42,6 +42,7 @@ pub(super) fn parse(text: &str, now: Timestamp) -> Option<Message<'_>> {
         && time.is_some_and(|time| Duration::from_nanos(time.shown.0.abs_diff(now.0)) > UNSET_CLOCK_SKEW_MAX);
     Some(Message {
         time: if is_clock_unset { None } else { time },
+        time_text: header.get(first..end).unwrap_or(""),
         host,
         text: if has_other_words || is_clock_unset { text } else { body },
         ..Message::default()

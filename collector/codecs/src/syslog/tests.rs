@@ -10,8 +10,8 @@ fn check_in(zone: SenderZone, frame: &str, want: &str) {
     let mut batch = MessageBatch::default();
     batch.push(with_ids(frame).as_bytes(), [10, 0, 0, 9].into());
     batch.translate(&SenderZones::new(zone), &mut out).unwrap();
-    let shown = logs(out).concat().replace("host.name=", "");
-    assert_eq!(shown.replace("syslog.facility=user ", "").replace(" {syslog.facility=user}", ""), want);
+    let shown = logs(out).concat().replace("host.name=", "").replace(" {syslog.facility=user}", "");
+    assert_eq!(shown.replace("syslog.facility=user ", "").replace(" syslog.facility=user}", "}"), want);
 }
 
 #[track_caller]
@@ -24,11 +24,11 @@ fn the_old_format_is_read_as_senders_write_it() {
     check("<11>Jan 15 07:59:00 web-1 cart[7]: no card\n", "07:59:00Z error {cart web-1} no card {process.pid:7}");
     check(
         "<12>Jan  5 07:50:00 web-1 postfix/smtpd: [INFO] a",
-        "2027-01-05T07:50:00Z warn {postfix/smtpd web-1} [INFO] a",
+        "2027-01-05T07:50:00Z warn {postfix/smtpd web-1} [INFO] a {syslog.timestamp=Jan  5 07:50:00 outrigger.guessed_zone=+00:00}",
     );
     check(
         "<8>Dec 31 23:59:00 haproxy[17]: no server",
-        "2026-12-31T23:59:00Z fatal {haproxy 10.0.0.9} no server {process.pid:17}",
+        "2026-12-31T23:59:00Z fatal {haproxy 10.0.0.9} no server {syslog.timestamp=Dec 31 23:59:00 outrigger.guessed_zone=+00:00 process.pid:17}",
     );
     check("<11>Jan 15 07:59:00 web-1 cart[7] failed", "07:59:00Z error {cart web-1} failed {process.pid:7}");
     check("<11>Jan 15 07:59:00 web-1 cart payment: declined", "07:59:00Z error {cart web-1} cart payment: declined");
@@ -106,12 +106,12 @@ fn the_new_format_keeps_its_structured_data() {
 fn a_line_outranks_the_priority_that_everything_gets() {
     check(
         r#"<14>{"level":"error"}"#,
-        r#"error {syslog 10.0.0.9} {"level":"error"} {syslog.severity=info syslog.facility=user}"#,
+        r#"error {syslog 10.0.0.9} {"level":"error"} {syslog.severity=info}"#,
     );
     check(r#"<12>{"level":"error"}"#, r#"warn {syslog 10.0.0.9} {"level":"error"}"#);
     let line = r#"10.0.0.7:5000 [15/Jan/2027:07:59:00.123] in web/<NOSRV> 0/-1/-1/-1/3 503 217 - - SC-- 1/1/0/0/0 0/0 "GET /a?b HTTP/1.1""#;
-    let fields = "syslog.severity=info status:503 bytes:217 duration_ms:3 method=GET path=/a query=b protocol=HTTP/1.1 remote_addr=10.0.0.7 \
-        frontend=in backend=web server=<NOSRV> termination_state=SC-- syslog.facility=local0";
+    let fields = "syslog.severity=info syslog.facility=local0 status:503 bytes:217 duration_ms:3 method=GET path=/a query=b protocol=HTTP/1.1 remote_addr=10.0.0.7 \
+        frontend=in backend=web server=<NOSRV> termination_state=SC--";
     check(&format!("<134>{line}"), &format!("error {{syslog 10.0.0.9}} {line} {{{fields}}}"));
 }
 
@@ -127,10 +127,12 @@ fn the_line_breaks_of_rsyslog_are_restored() {
 
 #[test]
 fn the_zone_of_a_sender_is_detected_unless_it_is_configured() {
-    for shown in ["Jan 15 16:59:30", "Jan 14 23:59:30", "Jan 15 13:29:30"] {
-        check(&format!("<11>{shown} h a: b"), "07:59:30Z error {a h} b");
+    let guessed = |shown: &str, zone: &str| format!("{{syslog.timestamp={shown} outrigger.guessed_zone={zone}}}");
+    for (shown, zone) in [("Jan 15 16:59:30", "+09:00"), ("Jan 14 23:59:30", "-08:00"), ("Jan 15 13:29:30", "+05:30")] {
+        check(&format!("<11>{shown} h a: b"), &format!("07:59:30Z error {{a h}} b {}", guessed(shown, zone)));
     }
-    check("<11>Jan 15 07:20:00 h a: late", "07:20:00Z error {a h} late");
+    let late = "Jan 15 07:20:00";
+    check(&format!("<11>{late} h a: late"), &format!("07:20:00Z error {{a h}} late {}", guessed(late, "+00:00")));
     check_in(SenderZone::Fixed(Zone::Fixed(9 * 3600)), "<11>Jan 15 15:59:30 h a: b", "06:59:30Z error {a h} b");
 }
 

@@ -5,7 +5,8 @@
 //!
 //! Always true:
 //! - a zone belongs to a sender, which is an address and a host name, and never to one message;
-//! - a message of a sender without a known zone is read in the usual one.
+//! - a message of a sender without a known zone is read in the usual one;
+//! - a record whose zone is a guess says so, and keeps the text of its time.
 //!
 //! Start at [`SenderZones::times`].
 
@@ -15,7 +16,9 @@ use crate::limits::{
     SYSLOG_STEADY_SKEW_MAX,
 };
 use basics::Timestamp;
+use chrono::FixedOffset;
 use core::net::IpAddr;
+use log_parser::header_time::HeaderTime;
 use model::Zone;
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -95,6 +98,17 @@ impl SenderZones {
             }
         }
         times
+    }
+
+    /// The offset in which a time was read as `moment`, if that is a guess. A time that is current in the usual zone is none.
+    pub(super) fn guess(&self, sent: HeaderTime, moment: Timestamp, now: Timestamp) -> Option<FixedOffset> {
+        let SenderZone::Detected(usual) = self.zone else { return None };
+        let offset = sent.shown.0.saturating_sub(moment.0);
+        let is_certain = offset == usual.nanos_ahead(now) && current_offset(sent.shown, now) == Some(offset);
+        if sent.zone.is_some() || is_certain {
+            return None;
+        }
+        FixedOffset::east_opt(i32::try_from(offset / 1_000_000_000).ok()?)
     }
 
     /// Learns from the messages of one sender, and returns the zones in which to read them.

@@ -238,15 +238,15 @@ fn a_sound_request_cut_anywhere_never_panics() {
 }
 
 #[test]
-fn text_that_is_not_utf_8_is_replaced_and_counted() {
+fn text_that_is_not_utf_8_is_escaped_and_counted() {
     let record =
         [nest(0x1a, b"IN\xffFO"), nest(0x2a, &nest(0x0a, b"caf\xe9")), nest(0x32, &nest(0x0a, b"k\xc3"))].concat();
     let (validation, batch) = build::take(&around(&nest(0x12, &record)), &build::wide_limits()).unwrap();
     assert_eq!(validation.notes.replaced_texts, 3);
     assert_eq!((validation.received, validation.rejected.len()), (1, 0));
-    assert_eq!(batch.severity_text.get(0), "IN\u{fffd}FO");
-    assert_eq!(batch.body.get(0), "caf\u{fffd}");
-    assert_eq!(&*batch.attributes.keys[0], "k\u{fffd}");
+    assert_eq!(batch.severity_text.get(0), "IN%FFFO");
+    assert_eq!(batch.body.get(0), "caf%E9");
+    assert_eq!(&*batch.attributes.keys[0], "k%C3");
 }
 
 #[test]

@@ -1,6 +1,5 @@
 //! What `log-parser` adds to decoded records, within the memory that validation estimated.
 
-use crate::joined;
 use crate::otlp::records::{decode, validate};
 use crate::tests::build::{RECEIVED, any, attribute, map, request, string, wide_limits};
 use crate::tests::translated::{CRASHES, with_ids};
@@ -571,9 +570,10 @@ fn a_crash_is_an_error_with_its_exception() {
 fn separated(body: &str) -> DecodedRecords {
     let sent = request(vec![line("first"), LogRecord { severity_text: "INFO".into(), ..line(body) }, line("last")]);
     let sent = sent.encode_to_vec();
-    let is_joined = validate(&sent, &wide_limits(), RECEIVED).unwrap().has_joined_lines;
-    let bytes = joined::separate(&sent).unwrap();
-    assert_eq!(is_joined, bytes != sent);
+    let validation = validate(&sent, &wide_limits(), RECEIVED).unwrap();
+    let normalized = crate::normalize::normalize_unmasked(&sent, &validation, &wide_limits(), RECEIVED);
+    assert_eq!(validation.has_joined_lines, normalized.is_some());
+    let bytes = normalized.map_or(sent, |(bytes, _)| bytes);
     filled(&ExportLogsServiceRequest::decode(&bytes[..]).unwrap())
 }
 

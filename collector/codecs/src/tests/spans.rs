@@ -107,3 +107,26 @@ fn logs_sent_as_traces_are_reported_where_they_belong() {
     let notes = to_protobuf(json, &limits(), &mut Vec::new()).unwrap();
     assert!(notes.warnings[0].contains("/v1/logs, not /v1/traces"), "{:?}", notes.warnings);
 }
+
+#[test]
+fn a_callee_under_its_new_name_is_known_by_both() {
+    let span = |attributes: &[(&str, &str)]| {
+        let pair = |(key, value): &(&str, &str)| serde_json::json!({ "key": key, "value": { "stringValue": value } });
+        serde_json::json!({
+            "traceId": super::translated::TRACE, "spanId": super::translated::SPAN, "name": "pay", "kind": 3,
+            "startTimeUnixNano": RECEIVED.0.to_string(), "endTimeUnixNano": RECEIVED.0.to_string(),
+            "attributes": attributes.iter().map(pair).collect::<Vec<_>>(),
+        })
+    };
+    let spans =
+        [span(&[("service.peer.name", "bank")]), span(&[("service.peer.name", "bank"), ("peer.service", "card")])];
+    let request = serde_json::json!({ "resourceSpans": [{ "scopeSpans": [{ "spans": spans }] }] });
+    let (batch, _) = taken(&transcoded(request.to_string().as_bytes()));
+    let named = |new: &str, old: &str| {
+        vec![
+            ("service.peer.name".to_owned(), Value::Str(new.into())),
+            ("peer.service".to_owned(), Value::Str(old.into())),
+        ]
+    };
+    assert_eq!([attributes(&batch, 0), attributes(&batch, 1)], [named("bank", "bank"), named("bank", "card")]);
+}

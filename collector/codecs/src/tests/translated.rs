@@ -1,7 +1,7 @@
 //! Shows a translated request as the store would get it.
 
 use super::build::{RECEIVED, wide_limits};
-use crate::joined;
+use crate::normalize::normalize_unmasked;
 use crate::otlp::records::{RecordLimits, decode, validate};
 use crate::translation::RequestBuilder;
 use basics::Timestamp;
@@ -61,12 +61,16 @@ pub(crate) fn builder() -> RequestBuilder {
 
 /// The accepted records, and the number of rejected ones.
 pub(crate) fn stored(signal: Signal, out: RequestBuilder) -> (DecodedRecords, usize) {
+    admitted(signal, out.finish())
+}
+
+/// Like [`stored`], for a request in OTLP.
+pub(crate) fn admitted(signal: Signal, request: Vec<u8>) -> (DecodedRecords, usize) {
     let limits = RecordLimits { signal: signal.into(), oldest: Timestamp(1), ..wide_limits() };
-    let mut request = out.finish();
-    if validate(&request, &limits, RECEIVED).unwrap().has_joined_lines {
-        request = joined::separate(&request).unwrap();
-    }
     let validation = validate(&request, &limits, RECEIVED).unwrap();
+    let (request, validation) =
+        normalize_unmasked(&request, &validation, &limits, RECEIVED).unwrap_or((request, validation));
+    assert_eq!(normalize_unmasked(&request, &validation, &limits, RECEIVED), None, "it changes only once");
     let rejected: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
     let mut batch = decode(signal, &request, &rejected).unwrap();
     if signal == Signal::Logs {

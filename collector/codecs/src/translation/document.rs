@@ -9,8 +9,12 @@ use basics::Timestamp;
 use log_parser::limits::LINE_NAME_BYTES_MAX;
 use log_parser::time;
 use log_parser::time::Window;
+use model::conventions::RECORD_ID_KEY;
 use model::{Zone, json};
 use std::borrow::Cow;
+
+/// The keys under which a structured line names its service.
+pub(crate) const SERVICE_KEYS: [&str; 4] = [SERVICE_NAME, "service_name", "serviceName", "service"];
 
 /// What an object says about itself. Texts still have their escapes.
 #[derive(Debug, Default)]
@@ -29,6 +33,10 @@ pub(crate) struct Document<'t> {
     /// It is Kong's, whose `service` is the upstream.
     is_of_kong: bool,
     members: usize,
+    /// What the sender calls it; empty for nothing.
+    pub(crate) id: &'t str,
+    /// The severity number, if only its file shows it; otherwise 0.
+    pub(crate) severity: u8,
 }
 
 /// The value of the most preferred key so far.
@@ -93,7 +101,11 @@ impl<'t> Document<'t> {
     pub(crate) fn write(&self, time: Option<Timestamp>, out: &mut RequestBuilder) {
         let message = match self.message {
             Some(message) if self.is_envelope => message,
-            _ => return out.log(LogRecord { time, body: self.object.as_bytes(), ..LogRecord::default() }, |_| ()),
+            _ => {
+                let record =
+                    LogRecord { time, severity: self.severity, severity_text: "", body: self.object.as_bytes() };
+                return out.log(record, |attributes| attributes.text(RECORD_ID_KEY, self.id));
+            }
         };
         let text = json::unescaped(message);
         // rsyslog keeps the space after a tag, and escapes line breaks.
@@ -102,6 +114,7 @@ impl<'t> Document<'t> {
             _ => crate::syslog::unescaped(text.strip_prefix(' ').unwrap_or(&text)),
         };
         out.line(time, self.priority, &text, |attributes| {
+            attributes.text(RECORD_ID_KEY, self.id);
             json::members(self.object, &mut |key, value| {
                 let is_time = time.is_some() && self.time.0.is_some_and(|(_, taken)| is_source_of(value, taken));
                 if !is_source_of(value, message) && !is_time {
@@ -119,8 +132,8 @@ impl<'t> Document<'t> {
             "@timestamp" => self.time.offer(0, text.or(Some(value))),
             "timestamp" | "time" | "timereported" | "ISODATE" | "@t" => self.time.offer(1, text.or(Some(value))),
             "ts" => self.time.offer(2, text.or(Some(value))),
-            "service.name" | "service_name" | "serviceName" => self.service.offer(0, text),
             "service" => self.service.offer(1, text.or_else(|| member(value, &["name"]))),
+            _ if SERVICE_KEYS.contains(&key) => self.service.offer(0, text),
             "app" | "application" | "appname" | "app-name" | "programname" | "PROGRAM" => self.service.offer(2, text),
             // winston's metadata, and the fields that Filebeat adds.
             "fields" => self.service.offer(3, member(value, &["service"]).or_else(|| member(value, &["app"]))),

@@ -70,7 +70,7 @@ fn endpoint<'a>(reader: &mut JsonReader<'a>) -> Result<Endpoint<'a>, CodecError>
         match &*key {
             b"serviceName" => endpoint.service = value,
             b"ipv4" | b"ipv6" if endpoint.address.is_empty() && value.len() <= ADDRESS_BYTES_MAX => {
-                endpoint.address = text::lossy(&value).into_owned()
+                endpoint.address = text::escaped(&value).into_owned()
             }
             b"port" => endpoint.port = whole(&value).try_into().unwrap_or(0),
             _ => {}

@@ -2,20 +2,20 @@
 
 use crate::limits::{OUTPUT_SPARE_BYTES, PARSED_BYTES_PER_BYTE, SELECTION_BYTES};
 use crate::record::EditedRecord;
-use crate::rule::{Rule, Step, Syntax};
-use crate::selection::{Selection, record_index, select};
+use crate::rule::{Rule, Step};
+use crate::selection::{ParsedKeys, Selection, record_index, select};
 use crate::steps::{StepError, StepRunner};
 use basics::Timestamp;
 use codecs::CodecError;
 use codecs::limits::{ATTRIBUTES_MAX, RECORDS_MAX, VALUE_DEPTH_MAX};
-use codecs::otlp::edit::{EditError, Verdict, rewrite};
+use codecs::otlp::edit::{Changes, EditError, FieldValue, Verdict, rewrite};
 use codecs::otlp::records::{self, RecordLimits, Validation};
 use engine::Batch;
 use filter::{QueryGuard, Stop};
 use log_parser::Bounds;
 use mask::MaskRule;
-use model::Signal;
 use model::limits::STRUCTURED_BODY_BYTES_MAX;
+use model::{DecodedRecords, Signal};
 use record_store::RecordColumns;
 use std::sync::Arc;
 use wording::Wording;
@@ -43,6 +43,8 @@ pub struct Context<'a> {
 pub struct Outcome {
     /// The request without its rejected and dropped records, and its validation. `None` if it stays as it is.
     pub changed: Option<(Vec<u8>, Validation)>,
+    /// The records of the result, if the rules have decoded it and then left it as it was.
+    pub records: Option<DecodedRecords>,
     /// One for each rule.
     pub counts: Vec<RuleCount>,
 }
@@ -84,25 +86,36 @@ pub fn apply(
     validation: &Validation,
     context: &mut Context<'_>,
 ) -> Result<Outcome, ApplyError> {
-    let mut outcome = Outcome { changed: None, counts: Vec::with_capacity(rules.len()) };
+    let mut outcome = Outcome { changed: None, records: None, counts: Vec::with_capacity(rules.len()) };
     while outcome.counts.len() < rules.len() {
         let (request, validation, copy_bytes) = match &outcome.changed {
             Some((changed, validation)) => (changed.as_slice(), validation, changed.capacity() as u64),
             None => (request, validation, 0),
         };
-        let remaining = &rules[outcome.counts.len()..];
-        let held_bytes = copy_bytes + validation.head_bytes + u64::from(validation.received) * SELECTION_BYTES;
-        // The decoded columns and their batches exist side by side for a moment.
-        context.reserve(held_bytes + validation.decoding_bytes)?;
-        let batches = context.decode(request, validation)?;
-        let selection = select(remaining, &batches, context.guard)?;
-        let rules = &remaining[..selection.rule_count];
-        if validation.rejected.is_empty() && selection.rules_of_records.iter().all(|bits| *bits == 0) {
+        let rules = &rules[outcome.counts.len()..];
+        let selection_bytes = u64::from(validation.received) * (SELECTION_BYTES + rules.len() as u64 / 8);
+        let held_bytes = copy_bytes + validation.head_bytes + selection_bytes;
+        // The decoded columns, their copy and their batches exist side by side for a moment.
+        context.reserve(held_bytes + validation.head_bytes + validation.decoding_bytes)?;
+        let decoded = context.decode(request, validation)?;
+        let records = decoded.clone();
+        let batches = record_store::build_batches(context.signal, decoded, context.received);
+        let selection = select(rules, &batches, ParsedKeys::KeepService, context.guard)?;
+        if validation.rejected.is_empty() && selection.is_empty() {
+            // Only a rule that has selected something can end a pass.
             outcome.counts.resize(outcome.counts.len() + rules.len(), RuleCount::default());
-            continue;
+            outcome.records = Some(records);
+            break;
         }
-        let pass = Pass { rules, request, validation, batches, selection };
-        let (changed, counts) = pass.run(held_bytes, context)?;
+        drop(records);
+        let mut pass = Pass { rules, request, validation, batches, selection };
+        let (changed, counts) = loop {
+            match pass.run(held_bytes, context)? {
+                Some(written) => break written,
+                None => pass.selection = select(rules, &pass.batches, ParsedKeys::MayNameService, context.guard)?,
+            }
+        };
+        drop(pass);
         outcome.counts.extend(counts);
         context.reserve(copy_bytes + changed.capacity() as u64 + Validation::working_bytes(changed.len()))?;
         let validation = context.validate(&changed)?;
@@ -151,17 +164,10 @@ impl Context<'_> {
         }
     }
 
-    /// The accepted records as the store would hold them. The sequence of each is its index among them.
-    pub(crate) fn decode(&self, request: &[u8], validation: &Validation) -> Result<Vec<Batch>, CodecError> {
-        let rejected: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
-        let mut decoded = records::decode(self.signal, request, &rejected)?;
-        if self.signal == Signal::Logs {
-            log_parser::fill(
-                &mut decoded,
-                &Bounds { received: self.received, oldest: self.oldest, head_bytes: validation.head_bytes },
-            );
-        }
-        Ok(record_store::build_batches(self.signal, decoded, self.received))
+    /// The accepted records as the store would get them.
+    pub(crate) fn decode(&self, request: &[u8], validation: &Validation) -> Result<DecodedRecords, CodecError> {
+        let bounds = Bounds { received: self.received, oldest: self.oldest, head_bytes: validation.head_bytes };
+        records::decode_and_read(self.signal, request, &validation.rejected_ordinals(), &bounds)
     }
 
     fn reserve(&mut self, bytes: u64) -> Result<(), ApplyError> {
@@ -169,7 +175,10 @@ impl Context<'_> {
     }
 }
 
-/// The rules that were decided on one decoding of a request.
+/// A changed request, and what each rule of its pass did.
+type Written = (Vec<u8>, Vec<RuleCount>);
+
+/// One decoding of a request. `selection` has decided the first of its rules.
 struct Pass<'a> {
     rules: &'a [Arc<Rule>],
     request: &'a [u8],
@@ -180,11 +189,12 @@ struct Pass<'a> {
 
 impl Pass<'_> {
     /// Writes the changed request, and tries again with twice the room while it has too little.
-    fn run(self, held_bytes: u64, context: &mut Context<'_>) -> Result<(Vec<u8>, Vec<RuleCount>), ApplyError> {
-        let steps = self.rules.iter().flat_map(|rule| &rule.steps);
+    ///
+    /// `None` if the selection has wrongly assumed [`ParsedKeys::KeepService`].
+    fn run(&self, held_bytes: u64, context: &mut Context<'_>) -> Result<Option<Written>, ApplyError> {
+        let steps = self.rules[..self.selection.rule_count].iter().flat_map(|rule| &rule.steps);
         let only_drops = steps.clone().all(|step| matches!(step, Step::Drop));
-        let builds_values =
-            steps.clone().any(|step| matches!(step, Step::Parse { syntax: Syntax::Json | Syntax::Logfmt, .. }));
+        let builds_values = steps.clone().any(Step::parses_keys);
         let parsed_bytes = if builds_values { self.request.len().min(STRUCTURED_BODY_BYTES_MAX) as u64 } else { 0 };
         let masking_bytes = if context.masks.is_empty() { 0 } else { mask::scratch_bytes(self.request.len()) };
         let scratch_bytes = parsed_bytes * PARSED_BYTES_PER_BYTE + masking_bytes;
@@ -200,25 +210,31 @@ impl Pass<'_> {
         }
     }
 
-    fn write(&self, bytes_max: usize, context: &Context<'_>) -> Result<(Vec<u8>, Vec<RuleCount>), ApplyError> {
-        let mut counts = vec![RuleCount::default(); self.rules.len()];
+    fn write(&self, bytes_max: usize, context: &Context<'_>) -> Result<Option<Written>, ApplyError> {
+        let mut counts = vec![RuleCount::default(); self.selection.rule_count];
+        let mut has_renamed_service = false;
         let mut runner = StepRunner::new(context);
         let mut has_kept_time = false;
         let mut rejected = self.validation.rejected.iter().peekable();
-        let mut accepted = self.rows().into_iter().zip(&self.selection.rules_of_records);
+        let mut accepted = self.rows().into_iter().enumerate();
         let mut stop = None;
         let written = rewrite(context.signal, self.request, bytes_max, &mut |sent, changes| {
-            if rejected.next_if(|rejection| rejection.ordinal as usize == sent.ordinal).is_some() || stop.is_some() {
+            let is_rejected = rejected.next_if(|rejection| rejection.ordinal as usize == sent.ordinal).is_some();
+            if is_rejected || stop.is_some() || has_renamed_service {
                 return Verdict::Omit;
             }
-            let ((batch, row), selected) = accepted.next().expect("each accepted record was decoded");
+            let (number, (batch, row)) = accepted.next().expect("each accepted record was decoded");
             let mut record =
                 EditedRecord { sent, columns: RecordColumns::from_batch(&self.batches[batch]), row, changes };
-            for index in set_bits(*selected) {
+            for index in self.selection.rules_of(number) {
                 let count = &mut counts[index];
                 count.matched += 1;
                 match runner.run(&self.rules[index].steps, &mut record) {
-                    Ok(Verdict::Keep) => {}
+                    Ok(Verdict::Keep) => {
+                        let is_trusted = index + 1 < self.selection.trusting_count
+                            && self.rules[index].steps.iter().any(Step::parses_keys);
+                        has_renamed_service |= is_trusted && may_name_service(record.changes);
+                    }
                     Ok(Verdict::Omit) => {
                         count.dropped += 1;
                         return Verdict::Omit;
@@ -241,7 +257,7 @@ impl Pass<'_> {
         });
         match (stop, written) {
             (Some(stop), _) => Err(stop.into()),
-            (None, Ok(changed)) => Ok((changed, counts)),
+            (None, Ok(changed)) => Ok((!has_renamed_service).then_some((changed, counts))),
             (None, Err(EditError::TooLong)) => Err(ApplyError::TooLarge),
             (None, Err(EditError::Malformed(malformed))) => Err(CodecError::from(malformed).into()),
         }
@@ -249,7 +265,7 @@ impl Pass<'_> {
 
     /// The batch and the row of each accepted record, in the order of the request.
     fn rows(&self) -> Vec<(usize, usize)> {
-        let mut rows = vec![(0, 0); self.selection.rules_of_records.len()];
+        let mut rows = vec![(0, 0); self.selection.record_count()];
         for (index, batch) in self.batches.iter().enumerate() {
             for (row, sequence) in batch.sequences().iter().enumerate() {
                 rows[record_index(*sequence)] = (index, row);
@@ -259,11 +275,8 @@ impl Pass<'_> {
     }
 }
 
-/// The positions of the ones in a number, the lowest first.
-fn set_bits(mut bits: u64) -> impl Iterator<Item = usize> {
-    std::iter::from_fn(move || {
-        let position = bits.trailing_zeros() as usize;
-        bits &= bits.checked_sub(1)?;
-        Some(position)
-    })
+/// Whether the collector may read another service from one of the new attributes.
+fn may_name_service(changes: &Changes<'_>) -> bool {
+    let mut attributes = changes.attributes.values();
+    attributes.any(|(key, value)| log_parser::may_name_service(key, matches!(value, FieldValue::Text(_))))
 }

@@ -5,8 +5,7 @@
 //! - a rule changes a record wholly or not at all. If a step fails, the record goes on as it was, and the failure is counted;
 //! - a value that masking finds in one field is masked wherever a rule has copied it to or from;
 //! - no step makes a record that validation would reject;
-//! - the result depends only on the request, the rules and the time of receipt, so a retry is recognised by it after a restart. For that
-//!   reason, rules do not see a level that the store learns from a sender's earlier lines.
+//! - the result depends only on the request, the rules and the time of receipt, so a retry is recognised by it after a restart.
 //!
 //! Start at [`parse_rules`] and [`apply()`].
 

@@ -14,9 +14,6 @@ pub const STEPS_MAX: usize = 128;
 /// Most regular expressions of `parse` steps in a file, each of which may take megabytes. A file with more is refused.
 pub const PATTERNS_MAX: usize = 128;
 
-/// Most rules that are decided on one decoding of a request. Further ones decode it again.
-pub const PASS_RULES_MAX: usize = u64::BITS as usize;
-
 /// The smallest share that a rule may keep, in percent.
 pub const PERCENT_MIN: f64 = 0.001;
 
@@ -29,8 +26,8 @@ pub const SERVICE_BYTES_MAX: usize = 256;
 /// What the output of a request is allowed at first, besides three times its input. The allowance doubles while it is too small.
 pub const OUTPUT_SPARE_BYTES: usize = 4 * 1024;
 
-/// The memory that is reserved for each record of a request while its rules are selected.
-pub const SELECTION_BYTES: u64 = 32;
+/// The memory that is reserved for each record of a request while its rules are selected, besides a bit for each rule.
+pub const SELECTION_BYTES: u64 = 64;
 
 /// The memory that `parse json` may take for each byte of a record.
 pub const PARSED_BYTES_PER_BYTE: u64 = 40;

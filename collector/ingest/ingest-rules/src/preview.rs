@@ -1,8 +1,9 @@
 //! Shows what would be stored of a request, for trying files and rules before they count.
 
-use crate::apply::{ApplyError, Context, RuleCount, apply};
+use crate::apply::{ApplyError, Context, Outcome, RuleCount, apply};
 use crate::rule::Rule;
 use basics::{Clock, MemoryBudget, Timestamp};
+use codecs::normalize::normalize_unmasked;
 use codecs::otlp::edit::FieldValue;
 use filter::QueryGuard;
 use model::{Record, Signal, Value};
@@ -23,17 +24,19 @@ pub fn shown_records(
     context: &mut Context<'_>,
 ) -> Result<(Vec<ShownFields>, Vec<RuleCount>), ApplyError> {
     let validation = context.validate(request)?;
-    let outcome = apply(rules, request, &validation, context)?;
-    let batches = match &outcome.changed {
-        Some((changed, validation)) => context.decode(changed, validation)?,
-        None => context.decode(request, &validation)?,
+    let Outcome { changed, records, counts } = apply(rules, request, &validation, context)?;
+    let decoded = match (records, changed) {
+        (Some(records), _) => records,
+        (None, Some((changed, validation))) => context.decode(&changed, &validation)?,
+        (None, None) => context.decode(request, &validation)?,
     };
+    let batches = record_store::build_batches(context.signal, decoded, context.received);
     let mut records = Vec::new();
     for batch in &batches {
         records.extend((0..batch.len()).map(|row| RecordColumns::from_batch(batch).record(row)));
     }
     records.sort_by_key(|record| record.position.sequence);
-    Ok((records.iter().map(shown_fields).collect(), outcome.counts))
+    Ok((records.iter().map(shown_fields).collect(), counts))
 }
 
 /// Like [`shown_records`], for logs that no collector receives, and so without a retention period or a memory budget.
@@ -54,7 +57,9 @@ pub fn shown_logs(
         guard: &QueryGuard::new(clock, Duration::MAX, Arc::default(), MemoryBudget::new(u64::from(u32::MAX))),
         reserve: &mut |_| true,
     };
-    shown_records(rules, request, &mut context)
+    let validation = context.validate(request)?;
+    let normalized = normalize_unmasked(request, &validation, &context.limits(), context.received);
+    shown_records(rules, normalized.as_ref().map_or(request, |(normalized, _)| normalized), &mut context)
 }
 
 impl Context<'_> {

@@ -30,7 +30,7 @@ impl<'r, 'a> EditedRecord<'r, 'a> {
         self.changes.severity.or_else(|| self.severity_of_new_attribute()).unwrap_or(self.columns.severity()[self.row])
     }
 
-    /// Whether the record is a warning or worse, or may become one when the collector has learned where its sender has the level.
+    /// Whether the record is a warning or worse, or has no level and a word that may be such a level.
     pub(crate) fn may_be_problem(&self) -> bool {
         let severity = self.severity();
         if severity > 0 || self.columns.spans().is_some() {

@@ -3,7 +3,7 @@
 use crate::pattern::Pattern;
 use crate::sampling::Sampler;
 use basics::{TenantName, Timestamp};
-use filter::CompiledFilter;
+use filter::{CompiledFilter, may_be_service_label};
 use log_parser::time_format::TimeFormat;
 use model::{Field, Filter, Present, Signal, Value, Zone};
 use std::sync::Arc;
@@ -24,6 +24,16 @@ pub struct Rule {
     /// The records that it applies to.
     pub filter: Filter,
     pub(crate) steps: Vec<Step>,
+    /// The names of services, of which `filter` requires one.
+    pub(crate) services: Option<NamedServices>,
+}
+
+/// A query that names its services, so that only their records need to be tested.
+#[derive(Debug)]
+pub(crate) struct NamedServices {
+    pub(crate) names: Vec<Box<str>>,
+    /// The rest of the query.
+    pub(crate) conditions: Vec<Filter>,
 }
 
 #[derive(Debug)]
@@ -87,7 +97,8 @@ impl Rule {
             return Err(wording::ingestion::drops_everything());
         }
         CompiledFilter::compile(&filter).map_err(|error| error.to_string())?;
-        Ok(Rule { name: name.into(), signal, tenants: Vec::new(), filter, steps })
+        let services = NamedServices::find(&filter);
+        Ok(Rule { name: name.into(), signal, tenants: Vec::new(), filter, steps, services })
     }
 
     /// Whether it applies to a tenant's records. The collector's own telemetry is changed only by a rule that names its tenant.
@@ -98,7 +109,33 @@ impl Rule {
     }
 }
 
+impl NamedServices {
+    fn find(filter: &Filter) -> Option<NamedServices> {
+        let mut conditions = conditions(filter).to_vec();
+        let (index, names) = conditions.iter().enumerate().find_map(|(index, condition)| {
+            let names = match condition {
+                Filter::Equals { field: Field::Service, value } => std::slice::from_ref(value),
+                Filter::OneOf { field: Field::Service, values } => values,
+                _ => return None,
+            };
+            (!names.iter().any(|name| may_be_service_label(name))).then(|| (index, names.to_vec()))
+        })?;
+        conditions.remove(index);
+        Some(NamedServices { names, conditions })
+    }
+}
+
+/// The parts of a filter that must all hold.
+pub(crate) fn conditions(filter: &Filter) -> &[Filter] {
+    if let Filter::And(parts) = filter { parts } else { std::slice::from_ref(filter) }
+}
+
 impl Step {
+    /// Whether it makes attributes whose keys come from the record.
+    pub(crate) fn parses_keys(&self) -> bool {
+        matches!(self, Step::Parse { syntax: Syntax::Json | Syntax::Logfmt, .. })
+    }
+
     /// Whether it may copy a long text of the record into another field.
     pub(crate) fn copies_text(&self) -> bool {
         match self {

@@ -5,17 +5,20 @@
 //! - the stores take turns, so a due seal waits for at most one seal of each other store;
 //! - all due heads are frozen before any seal starts, so a store that waits for its turn already slows its senders;
 //! - the thread runs one seal at a time, which bounds the memory for seals (docs/design/write-path.md#seals-and-merges).
+//!   [`part_workers`] lends it the other cores.
 //!
 //! Start at [`Maintenance::run_round`]; [`SealPolicy::is_due`] decides when to seal. [`Retention`] says how long data is kept, and
 //! [`Expiry`] as of which time.
 
 mod expiry;
+mod helper_threads;
 mod merger;
 mod retention;
 mod sealing;
 mod stores;
 
 pub use expiry::{ExpiringStore, Expiry, HeldData, HoldReason, OverdueData, StoredRun};
+pub use helper_threads::part_workers;
 pub use merger::Merger;
 pub use retention::{ConfiguredRetention, Retention};
 pub use sealing::SealPolicy;
@@ -169,7 +172,7 @@ impl StoreSchedule {
         let now = self.clock.monotonic();
         for quarantined in self.plan.store.lifecycle().quarantine_damaged() {
             match quarantined {
-                Ok((part, reason)) => self.plan.log_quarantine(part, &reason),
+                Ok((part, reason)) => self.plan.note_quarantine(part, &reason),
                 Err(error) => self.plan.log_failure(&error, "a damaged part could not be quarantined"),
             }
         }
@@ -281,7 +284,8 @@ impl StoreSchedule {
 }
 
 impl StorePlan {
-    fn log_quarantine(&self, part: PartId, reason: &str) {
+    fn note_quarantine(&self, part: PartId, reason: &str) {
+        self.log.note_loss();
         tracing::error!(
             signal = self.store.name(),
             part = part.0,

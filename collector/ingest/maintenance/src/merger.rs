@@ -72,7 +72,7 @@ impl MergeSchedule {
         let outcome = self.plan.store.lifecycle().merge(self.clock.now(), &|| stop.is_set());
         match &outcome {
             Ok(MergeOutcome::Merged(report)) => self.log_merge(report, begun),
-            Ok(MergeOutcome::Damaged { part, reason }) => self.plan.log_quarantine(*part, reason),
+            Ok(MergeOutcome::Damaged { part, reason }) => self.plan.note_quarantine(*part, reason),
             Ok(MergeOutcome::Idle) => self.prefetch_if_quiet(stop),
             Ok(MergeOutcome::Overtaken | MergeOutcome::Postponed | MergeOutcome::Stopped) => {}
             Err(error) => {

@@ -1,17 +1,16 @@
-//! Turns a request into a durable entry: validate it, reserve memory, check the quota, mask, append, answer.
+//! Turns a request into a durable entry: run its [`stages`], append it, and answer its sender.
 
 mod default_masking;
 mod masking;
 mod message;
+mod stages;
 
-use crate::decoding::json_growth_bytes;
 use crate::entry::{IngestEntry, SeriesNote, entry_kind};
 use crate::error::IngestError;
-use crate::ledger::{Ledger, Protocol, RequestSums, RuleCounts};
+use crate::ledger::{Ledger, Protocol, RequestSums};
 use crate::limits::{
-    ATTRIBUTES_MAX, DEPTH_MAX, EVENTS_SHARE_OF_BUDGET, HOLD_BACK_SHARE_OF_BUDGET, KEPT_SHARE_OF_BUDGET, QUEUE_BYTES,
-    QUEUE_SHARE_OF_BUDGET, RECORD_BYTES_MAX, RECORDS_MAX, SMALL_SHARE_OF_BUDGET, SPARED_SHARE_OF_BUDGET,
-    WAITING_SHARE_OF_BUDGET,
+    ATTRIBUTES_MAX, DEPTH_MAX, HOLD_BACK_SHARE_OF_BUDGET, KEPT_SHARE_OF_BUDGET, QUEUE_BYTES, QUEUE_SHARE_OF_BUDGET,
+    RECORD_BYTES_MAX, RECORDS_MAX, SMALL_SHARE_OF_BUDGET, SPARED_SHARE_OF_BUDGET, WAITING_SHARE_OF_BUDGET,
 };
 use crate::log_consumer::LogConsumer;
 use crate::outbox::BLANK_REQUEST;
@@ -28,16 +27,10 @@ use crate::tenant_directory::TenantDirectory;
 use basics::{MemoryBudget, Reservation, TenantId, Timestamp};
 use bytes::Bytes;
 use codecs::inflate::Coding;
-use codecs::otlp::records::{RecordLimits, Validation};
-use codecs::remote_write::v2;
-use codecs::{joined, kubernetes_events};
+use codecs::otlp::records::RecordLimits;
 use live_series::LiveSeries;
-use log_parser::Bounds;
-use log_parser::layout::SenderLayouts;
-use masking::{MaskOutcome, ValidatedRequest};
-use message::{json_remarks, message_for_sender};
 use metric_store::MetricStore;
-use model::{DecodedRecords, Telemetry};
+use model::Telemetry;
 use record_store::{RecordStore, RetentionRules};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -64,7 +57,6 @@ pub struct Ingest {
     retention: RetentionRules,
     pace: Option<Pace>,
     series_capacity: Option<Arc<SeriesCapacity>>,
-    layouts: SenderLayouts,
     /// A store writer takes from the queue, so a small request can be answered once its records are searchable.
     is_fed: bool,
 }
@@ -91,7 +83,6 @@ impl Ingest {
             settings,
             pace: None,
             series_capacity: None,
-            layouts: SenderLayouts::default(),
             is_fed: false,
         }
     }
@@ -109,7 +100,6 @@ impl Ingest {
             retention,
             pace: None,
             series_capacity: None,
-            layouts: SenderLayouts::default(),
             is_fed: false,
         }
     }
@@ -365,232 +355,6 @@ impl Ingest {
         &self.tenants
     }
 
-    fn prepare(
-        &self,
-        request: IngestRequest,
-        protocol: Protocol,
-        received_at: Timestamp,
-    ) -> Result<PreparedRequest, IngestError> {
-        if self.log.is_stopping() {
-            return Err(IngestError::Stopping);
-        }
-        if self.log.outbox.get().is_some_and(|outbox| outbox.refuses(request.tenant)) {
-            return Err(IngestError::Unpublished);
-        }
-        self.log.check_share(self.signal)?;
-        let IngestRequest { tenant, mut format, mut coding, mut raw, plain, mut reservation } = request;
-        let mut plain_bytes = plain.len() as u64;
-        let limits = self.limits(tenant, received_at);
-        let mut has_unread_suspect = false;
-        let (mut message, mut validation, json_remarks) = match format {
-            Format::Protobuf | Format::RemoteWrite => {
-                let validation = self.validate(format, &plain, &limits, received_at, &mut reservation)?;
-                (plain, validation, Vec::new())
-            }
-            Format::RemoteWrite2 => {
-                let held = reservation.bytes();
-                let working_bytes = v2::working_bytes(&plain)?;
-                self.grow(&mut reservation, held + working_bytes)?;
-                let growth = v2::expanded_bytes(&plain)?;
-                self.grow(&mut reservation, held + working_bytes + growth)?;
-                let mut message = Vec::with_capacity(usize::try_from(growth).unwrap_or(0));
-                v2::expand(&plain, &mut message)?;
-                reservation.shrink_to(held + growth);
-                // A quota costs the same in both versions, and so limits the work that symbols can cause.
-                plain_bytes = plain_bytes.max(message.len() as u64);
-                let validation = self.validate(format, &message, &limits, received_at, &mut reservation)?;
-                (Bytes::from(message), validation, Vec::new())
-            }
-            Format::Json => {
-                let held = reservation.bytes() + json_growth_bytes(self.signal, &plain);
-                self.grow(&mut reservation, held + codecs::otlp_json::working_bytes(plain.len()))?;
-                let mut message = Vec::new();
-                let notes = codecs::otlp_json::to_protobuf(&plain, &limits, &mut message);
-                let notes = notes.map_err(|error| self.mask_error(error))?;
-                let has_unread = notes.has_unknown_field || !notes.warnings.is_empty();
-                has_unread_suspect = has_unread && mask::Suspects::find(&plain).is_some();
-                drop(plain);
-                reservation.shrink_to(held);
-                let mut validation = self.validate(format, &message, &limits, received_at, &mut reservation)?;
-                validation.notes.invalid_trace_ids += notes.invalid_trace_ids;
-                validation.notes.invalid_span_ids += notes.invalid_span_ids;
-                let warnings = notes.warnings.into_iter().map(|warning| self.mask_text(warning)).collect();
-                (Bytes::from(message), validation, json_remarks(notes.replaced_texts, warnings))
-            }
-        };
-        // The steps below change the ordinals, and reject no further record.
-        let rejections =
-            if protocol.reports_each_record() { Arc::from(validation.rejected.as_slice()) } else { Arc::default() };
-        let is_separated = validation.has_joined_lines;
-        if is_separated {
-            // Lines are read again, and the result is validated while the first verdict still exists.
-            let held = reservation.bytes();
-            let working_bytes = 2 * Validation::working_bytes(message.len());
-            self.grow(&mut reservation, held + working_bytes)?;
-            let separated_bytes = joined::separated_bytes_max(&message)? as u64;
-            self.grow(&mut reservation, held + working_bytes + separated_bytes)?;
-            let separated = Bytes::from(joined::separate(&message)?);
-            // At the limits of a request, the lines stay joined.
-            if let Ok(again) = codecs::otlp::records::validate(&separated, &limits, received_at)
-                && separated.len() as u64 <= self.request_bytes_max()
-            {
-                validation = Validation { notes: validation.notes, ..again };
-                format = Format::Protobuf;
-                coding = Coding::Identity;
-                raw = vec![separated.clone()];
-                message = separated;
-            }
-            reservation.shrink_to(held + separated_bytes);
-        }
-        let mut is_rewritten = is_separated;
-        if validation.may_have_events
-            && let Some((normalized, again)) =
-                self.normalize_events(tenant, &message, &validation, &limits, received_at, &mut reservation)?
-        {
-            validation = Validation { notes: validation.notes, ..again };
-            format = Format::Protobuf;
-            coding = Coding::Identity;
-            raw = vec![normalized.clone()];
-            message = normalized;
-            is_rewritten = true;
-        }
-        // What rules record is made of data that has been masked and charged.
-        let is_recorded = protocol == Protocol::Rule;
-        let rules = if is_recorded { None } else { self.rules(tenant) };
-        let rules = match rules {
-            Some(rules) if !has_unread_suspect => {
-                rules.if_needed(self.request_form(format, protocol), &message, &validation, &mut reservation)?
-            }
-            // A field of JSON that was not read would stay in the entry.
-            rules => rules,
-        };
-        if rules.is_none() {
-            let held = reservation.bytes();
-            self.grow(&mut reservation, held + validation.decoding_bytes)?;
-        }
-        // Only requests about to be stored are charged. Masking comes later, so that a tenant over its quota costs little.
-        let cost = Cost { bytes: plain_bytes, records: u64::from(validation.received) };
-        let cost = if is_recorded { Cost { bytes: 0, records: 0 } } else { cost };
-        if !is_recorded {
-            self.quotas.take(tenant, cost, self.log.clock.monotonic())?;
-        }
-
-        let for_sender = message_for_sender(self.signal, &validation, &json_remarks);
-        let request = ValidatedRequest { format, coding, raw, message, validation };
-        let (ValidatedRequest { format, coding, raw, message, validation }, left_out, by_rule) = match rules {
-            None => (request, None, RuleCounts::default()),
-            Some(rules) => {
-                let applied = rules.apply(request, protocol, received_at, &mut reservation);
-                let (masked, MaskOutcome { left_out, counts }) =
-                    applied.inspect_err(|_| self.quotas.give_back(tenant, cost))?;
-                (masked, Some(left_out), counts)
-            }
-        };
-        let masked_key = match left_out {
-            Some(_) => Some(RequestKey::from_masked(tenant, self.signal, &message)),
-            None => is_rewritten.then(|| RequestKey::new(tenant, self.signal, &message)),
-        };
-        let rejected: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
-        let mut entry = IngestEntry {
-            tenant,
-            format,
-            coding,
-            received_at,
-            received: validation.received,
-            head_bytes: validation.head_bytes,
-            rejections: validation.rejected,
-            message: for_sender,
-            has_untimed: validation.has_untimed,
-            may_be_duplicate: false,
-            written: validation.written,
-            left_out,
-            series: None,
-        };
-        let receipt = Receipt { rejections, ..entry.receipt() };
-        let sums = RequestSums { by_rule, ..entry.sums() };
-        let mut pending = PendingRequest {
-            signal: self.signal,
-            position: 0,
-            entry_bytes: 0,
-            tenant,
-            received_at,
-            is_remote_write: format.is_remote_write(),
-            message,
-            records: entry.records(),
-            rejected,
-            head_bytes: validation.head_bytes,
-            reservation: Some(reservation),
-            duplicate_check: None,
-            claim: None,
-            on_verdict: None,
-            remote_sides: None,
-        };
-        pending.claim = self.series_capacity.as_ref().map(|capacity| capacity.claim(&pending));
-        entry.series = pending.claim.as_ref().map(|claim| SeriesNote::Request {
-            budget_bytes: self.budget.limit_bytes(),
-            awaits_verdict: claim.may_reach_limit,
-        });
-        // Prometheus sends metadata, and at times exemplars, in requests without samples.
-        let is_empty = pending.records == 0 && validation.written.exemplars == 0 && !validation.has_metadata;
-        Ok(PreparedRequest { is_empty, sums, masked_key, entry, raw, pending, cost, receipt })
-    }
-
-    /// Rewrites the Kubernetes events of a request, and validates the result. `None` if the request stays as it is, as it
-    /// also does at the limits of a request.
-    fn normalize_events(
-        &self,
-        tenant: TenantId,
-        message: &[u8],
-        validation: &Validation,
-        limits: &RecordLimits,
-        received_at: Timestamp,
-        reservation: &mut Reservation,
-    ) -> Result<Option<(Bytes, Validation)>, IngestError> {
-        let held = reservation.bytes();
-        let output_bytes = kubernetes_events::normalized_bytes_max(message.len());
-        let working_bytes = kubernetes_events::working_bytes(validation) + Validation::working_bytes(output_bytes);
-        let needed_bytes = 2 * output_bytes as u64 + working_bytes;
-        // A request that could never have this much would be retried for ever.
-        if needed_bytes > self.budget.limit_bytes() / EVENTS_SHARE_OF_BUDGET {
-            return Ok(None);
-        }
-        self.grow(reservation, held + needed_bytes)?;
-        let rules = self.rules(tenant);
-        let masked = |key: &str| rules.as_ref()?.marker_for(key);
-        let mut result = None;
-        let mut kept_bytes = 0;
-        if let Ok(Some(mut normalized)) = kubernetes_events::normalize(message, validation, limits, &masked)
-            && normalized.len() as u64 <= self.request_bytes_max()
-            && let Ok(again) = codecs::otlp::records::validate(&normalized, limits, received_at)
-            && again.rejected.len() == validation.rejected.len()
-        {
-            normalized.shrink_to_fit();
-            kept_bytes = normalized.len() as u64;
-            result = Some((Bytes::from(normalized), again));
-        }
-        reservation.shrink_to(held + kept_bytes);
-        Ok(result)
-    }
-
-    /// Validates a message in protobuf, and reserves the memory for that meanwhile. `format` is the one in which it came.
-    pub(crate) fn validate(
-        &self,
-        format: Format,
-        message: &[u8],
-        limits: &RecordLimits,
-        received_at: Timestamp,
-        reservation: &mut Reservation,
-    ) -> Result<Validation, IngestError> {
-        let held = reservation.bytes();
-        self.grow(reservation, held + Validation::working_bytes(message.len()))?;
-        let validation = match format {
-            Format::Protobuf | Format::Json => codecs::otlp::records::validate(message, limits, received_at),
-            Format::RemoteWrite | Format::RemoteWrite2 => codecs::remote_write::validate(message, limits),
-        };
-        reservation.shrink_to(held);
-        Ok(validation?)
-    }
-
     /// Appends a request to the log. `key` is the one given to [`Retries::begin`](crate::retries::Retries::begin), if
     /// that was called.
     fn append(&self, prepared: PreparedRequest, key: Option<RequestKey>, done: Completion) {
@@ -663,14 +427,6 @@ impl Ingest {
         {
             self.quotas.give_back(tenant, cost);
             in_flight.refuse(done, error.into());
-        }
-    }
-
-    /// Adds to decoded log records what their lines say. Ingestion rules see the same additions, except for learned levels.
-    pub(crate) fn complete(&self, batch: &mut DecodedRecords, tenant: TenantId, received: Timestamp, head_bytes: u64) {
-        if self.signal == Telemetry::Logs {
-            let bounds = Bounds { received, oldest: self.limits(tenant, received).oldest, head_bytes };
-            log_parser::fill_with_layouts(batch, &bounds, Some(self.layouts.for_tenant(tenant)));
         }
     }
 

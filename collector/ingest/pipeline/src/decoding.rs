@@ -1,9 +1,87 @@
-//! What admission and the store writer must agree on when they decode the same request.
+//! Decodes a request for its store. Admission and a replay both do that here, so that they get the same records.
 
 use crate::limits::{ATTRIBUTES_MAX, DEPTH_MAX, RECORD_BYTES_MAX, RECORDS_MAX};
+use crate::record_copies::{Fingerprint, fingerprints};
+use crate::store_queue::PendingRequest;
 use basics::Timestamp;
-use codecs::otlp::records::RecordLimits;
-use model::Telemetry;
+use codecs::otlp::records::{RecordLimits, decode_and_read, decode_metrics};
+use log_parser::Bounds;
+use model::{DecodedMetrics, DecodedRecords, Signal, Telemetry};
+
+/// A request as its store takes it. Remote write has no such form: its series are written as they are read.
+#[derive(Debug)]
+pub(crate) enum Decoded {
+    Records(Box<IdentifiedRecords>),
+    Metrics(Box<DecodedMetrics>),
+}
+
+/// Log records or spans, with the fingerprints of those that have an id.
+#[derive(Debug, PartialEq)]
+pub(crate) struct IdentifiedRecords {
+    pub(crate) batch: DecodedRecords,
+    pub(crate) fingerprints: Vec<Fingerprint>,
+}
+
+/// Why an acknowledged request cannot be stored.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum DecodeError {
+    #[error(transparent)]
+    Wire(#[from] codecs::CodecError),
+    #[error("{found} records were decoded, but {acknowledged} were acknowledged")]
+    Count { found: usize, acknowledged: u32 },
+}
+
+impl PendingRequest {
+    /// Its log records or spans: those that admission has decoded, or else those of its message. `oldest` is the earliest time
+    /// that its tenant's retention keeps.
+    pub(crate) fn take_records(&mut self, signal: Signal, oldest: Timestamp) -> Result<IdentifiedRecords, DecodeError> {
+        if let Some(Decoded::Records(records)) = self.decoded.take() {
+            return Ok(*records);
+        }
+        let bounds = Bounds { received: self.received_at, oldest, head_bytes: self.head_bytes };
+        let batch = decode_and_read(signal, &self.message, &self.rejected, &bounds)?;
+        self.check_count(batch.len())?;
+        Ok(self.identify(signal, batch))
+    }
+
+    /// Like [`PendingRequest::take_records`], for the points of OTLP.
+    pub(crate) fn take_metrics(&mut self) -> Result<DecodedMetrics, DecodeError> {
+        if let Some(Decoded::Metrics(metrics)) = self.decoded.take() {
+            return Ok(*metrics);
+        }
+        let batch = decode_metrics(&self.message, &self.rejected)?;
+        self.check_count(batch.len())?;
+        Ok(batch)
+    }
+
+    /// Decodes its message for the store writer, unless a stage of admission has `records` already.
+    pub(crate) fn decode(&mut self, records: Option<DecodedRecords>, oldest: Timestamp) -> Result<(), DecodeError> {
+        let signal = match self.signal {
+            Telemetry::Logs => Signal::Logs,
+            Telemetry::Spans => Signal::Spans,
+            Telemetry::Metrics if self.is_remote_write => return Ok(()),
+            Telemetry::Metrics => {
+                self.decoded = Some(Decoded::Metrics(Box::new(self.take_metrics()?)));
+                return Ok(());
+            }
+        };
+        let records = match records {
+            Some(batch) => self.identify(signal, batch),
+            None => self.take_records(signal, oldest)?,
+        };
+        self.decoded = Some(Decoded::Records(Box::new(records)));
+        Ok(())
+    }
+
+    fn identify(&self, signal: Signal, batch: DecodedRecords) -> IdentifiedRecords {
+        IdentifiedRecords { fingerprints: fingerprints(signal, self.tenant, &batch), batch }
+    }
+
+    fn check_count(&self, found: usize) -> Result<(), DecodeError> {
+        let acknowledged = self.records;
+        if found == acknowledged as usize { Ok(()) } else { Err(DecodeError::Count { found, acknowledged }) }
+    }
+}
 
 /// Only structural limits: which records are accepted was decided when they were acknowledged.
 pub(crate) fn replay_limits(signal: Telemetry) -> RecordLimits {

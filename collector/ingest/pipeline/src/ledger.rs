@@ -57,7 +57,7 @@ pub enum DropReason {
     SeriesLimit,
     /// It could not be admitted, and its protocol has no way to refuse it.
     Overload,
-    /// It is an exact copy of a span that is stored already.
+    /// It is an exact copy of a span, or of a log record with an id, that is stored already.
     Duplicate,
 }
 

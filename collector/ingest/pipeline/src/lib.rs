@@ -1,4 +1,4 @@
-//! The write path: a request is validated, made durable, acknowledged, and only then decoded into the store.
+//! The write path: a request is validated, decoded, made durable, acknowledged, and only then added to the store.
 //!
 //! Always true:
 //! - a request is acknowledged only after its entry is durable in the write-ahead log;
@@ -6,11 +6,13 @@
 //!   entry, so a replay reaches the verdict that was acknowledged. The verdict on points beyond a limit of series
 //!   follows in a second entry (`series_limit.rs`);
 //! - where masking or a rule changes a request, the entry holds the masked request, not the one that came;
+//! - admission decodes a request on its sender's thread, and hands the records to the store writer. A replay decodes the entry
+//!   with the same function, and gets the same records;
 //! - records reach the store in the order of their entries, before and after a restart;
 //! - the memory of a request is reserved before it is admitted, so only new series are dropped for memory after
 //!   that;
-//! - a request that is sent again within ten minutes gets the same response and is stored once, and so is a span that
-//!   comes again in another request;
+//! - a request that is sent again within ten minutes gets the same response and is stored once, and so is a record with an
+//!   id that comes again in another request;
 //! - a tenant's quota is checked once, at admission; a replay never checks it, since its requests were acknowledged;
 //! - [`Ledger`]: received = stored + rejected + dropped + in_flight, at every moment.
 //!
@@ -39,6 +41,7 @@ mod mask_rules;
 mod outbox;
 mod pace;
 mod quota;
+mod record_copies;
 mod recorded;
 mod refused_requests;
 mod request;
@@ -46,7 +49,6 @@ mod retries;
 mod series_limit;
 mod series_verdict;
 mod settings;
-mod span_copies;
 mod store_queue;
 mod telemetry_log;
 mod tenant_directory;

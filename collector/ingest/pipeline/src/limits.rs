@@ -116,19 +116,18 @@ const _: () = assert!(RECORDS_MAX <= 1 << 20);
 const _: () = assert!(RECORD_BYTES_MAX <= REQUEST_BYTES_MAX);
 const _: () = assert!(REQUEST_BYTES_MAX < GIB);
 
-/// The table of recent spans takes this share of the memory budget, beside it. A MiB holds 81,920 spans.
-pub const SPAN_COPIES_SHARE_OF_BUDGET: u64 = 128;
+/// A signal's table of recent records with ids takes this share of the memory budget, beside it. A MiB holds 65,536 records.
+pub const COPIES_SHARE_OF_BUDGET: u64 = 100;
 /// It is never larger than this.
-pub const SPAN_COPIES_BYTES_MAX: u64 = 64 * 1024 * 1024;
-/// A copy that arrives later is stored again. An agent with a queue on disk retries for hours, but spans that were deleted should not
-/// be refused for ever.
-pub const SPAN_COPIES_WINDOW: Duration = Duration::from_secs(24 * 3_600);
+pub const COPIES_BYTES_MAX: u64 = 80 * MIB;
+/// A copy that arrives later is stored again. An agent with a queue on disk retries for hours.
+pub const COPIES_WINDOW: Duration = Duration::from_secs(24 * 3_600);
 
 /// A reader for an outside store holds at most this many undecoded entries, and about this many bytes of them.
 pub(crate) const RECORD_READER_STEP_ENTRIES: usize = 1_024;
 pub(crate) const RECORD_READER_STEP_BYTES: usize = 4 << 20;
 
-/// Rewriting the Kubernetes events of one request takes at most this part of the memory budget. Beyond it, they are stored as sent.
-pub(crate) const EVENTS_SHARE_OF_BUDGET: u64 = 2;
+/// Normalizing one request takes at most this part of the memory budget. Beyond it, its records are stored as sent.
+pub(crate) const NORMALIZING_SHARE_OF_BUDGET: u64 = 2;
 /// The samples that rules record are admitted in requests of about this size.
 pub(crate) const RECORDED_REQUEST_BYTES: usize = 256 * 1024;

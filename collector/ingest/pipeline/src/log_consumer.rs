@@ -6,7 +6,7 @@ use crate::limits::{
     PINNED_FOR, PINNED_OVER_SEAL, PINNED_OVER_UNSEALED, SEAL_SHARE_OF_LOG, UNSEALED_METRICS_BYTES_MAX,
 };
 use crate::telemetry_log::TelemetryLog;
-use model::Telemetry;
+use model::{Signal, Telemetry};
 use std::sync::Arc;
 use wal::{Position, RefusalReason, WalState};
 
@@ -26,6 +26,15 @@ impl LogConsumer {
     /// True until the entries of the previous run are stored again.
     pub fn is_replaying(&self) -> bool {
         self.log.is_replaying()
+    }
+
+    /// Says that the store has lost records, so that they are stored if they are sent again.
+    pub fn note_loss(&self) {
+        match self.signal {
+            Telemetry::Logs => self.log.note_delete(Signal::Logs),
+            Telemetry::Spans => self.log.note_delete(Signal::Spans),
+            Telemetry::Metrics => {}
+        }
     }
 
     /// Says that the store has sealed everything before `up_to`, and trims the log as far as all consumers allow.

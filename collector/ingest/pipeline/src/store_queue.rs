@@ -4,6 +4,7 @@
 //! bounds it, and the senders of a signal are slowed while its backlog is large. Replayed entries do not pass through
 //! here.
 
+use crate::decoding::Decoded;
 use crate::entry_map::signal_index;
 use crate::ledger::RequestSums;
 use crate::limits::{SEARCHABLE_FIRST_BYTES, SEARCHABLE_FIRST_QUEUE_BYTES, WRITER_STEP_BYTES};
@@ -30,6 +31,8 @@ pub(crate) struct PendingRequest {
     pub(crate) is_remote_write: bool,
     /// The body as a protobuf message.
     pub(crate) message: Bytes,
+    /// What admission has made of the message. `None` in a replay.
+    pub(crate) decoded: Option<Decoded>,
     /// Rejected ordinals, ascending.
     pub(crate) rejected: Vec<u32>,
     /// Records that are to be stored.

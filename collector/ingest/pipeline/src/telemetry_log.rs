@@ -8,7 +8,7 @@
 //!   counted as series, so their entries also wait for the store of metrics;
 //! - a store with nothing to seal holds no part of the log, however long ago its last seal was;
 //! - with a bucket, no entry is trimmed before it is published ([`Outbox`](crate::Outbox));
-//! - the retries file is written before the entries that it describes are trimmed.
+//! - the files of retries and of copies are written before the entries that they describe are trimmed.
 //!
 //! docs/design/write-path.md#one-write-ahead-log has the alternatives. Start at [`TelemetryLog::trim`].
 
@@ -16,13 +16,15 @@ use crate::entry_map::{EntryMap, signal_index};
 use crate::limits::{LAST_SHARE_OF_LOG, READERS_EIGHTHS_OF_LOG};
 use crate::log_view::LogView;
 use crate::outbox::OutboxState;
+use crate::record_copies::{CopiesFiles, Deletes, RecordCopies};
 use crate::retries::{Retries, RetriesFile};
 use crate::store_queue::StoreQueue;
 use basics::{Clock, Disk, error_chain};
-use model::Telemetry;
+use model::{Signal, Telemetry};
 use parking_lot::{Mutex, MutexGuard};
+use std::collections::BTreeMap;
 use std::ops::Range;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -39,10 +41,21 @@ pub struct TelemetryLog {
     pub(crate) replay: Range<u64>,
     pub(crate) outbox: OnceLock<Arc<OutboxState>>,
     retries_file: Option<RetriesFile>,
+    /// Where the files of copies are.
+    data_dir: Option<(Arc<dyn Disk>, PathBuf)>,
+    /// The tables of the store writer that are saved at each trim.
+    saved_copies: Mutex<Vec<SavedCopies>>,
+    deletes: Mutex<BTreeMap<Signal, Deletes>>,
     positions: Mutex<Positions>,
     /// The position that the retries file was last written for. Its lock also serialises trims.
     retries_saved: Mutex<u64>,
     is_stopping: AtomicBool,
+}
+
+struct SavedCopies {
+    signal: Signal,
+    table: Arc<Mutex<RecordCopies>>,
+    files: CopiesFiles,
 }
 
 /// How far the replay after a start has come.
@@ -142,18 +155,57 @@ impl TelemetryLog {
             replay,
             outbox: OnceLock::new(),
             retries_file: None,
+            data_dir: None,
+            saved_copies: Mutex::default(),
+            deletes: Mutex::default(),
             is_stopping: AtomicBool::new(false),
         }
     }
 
-    /// Recognises retries across a restart by a file in `dir`. An unreadable file is logged and replaced.
+    /// Recognises retries and copies of records across a restart, by files in `dir`. An unreadable file is logged and replaced.
     pub fn remembering_retries(mut self, disk: Arc<dyn Disk>, dir: &Path) -> TelemetryLog {
+        self.data_dir = Some((disk.clone(), dir.to_path_buf()));
+        for signal in [Signal::Logs, Signal::Spans] {
+            match Deletes::read(&*disk, dir, signal) {
+                Ok(deletes) => drop(self.deletes.get_mut().insert(signal, deletes)),
+                Err(error) => tracing::warn!(error = %error_chain(&error), "deleted records may count as copies"),
+            }
+        }
         let file = RetriesFile::in_dir(disk, dir);
         if let Err(error) = file.load(&self.retries) {
             tracing::warn!(error = %error_chain(&error), "retries of requests from before the restart may be stored twice");
         }
         self.retries_file = Some(file);
         self
+    }
+
+    /// Notes that records are about to be deleted, so that they are stored if they are sent again.
+    pub fn note_delete(&self, signal: Signal) {
+        // The store writer waits for the file, so it handles no later entry without knowing of the delete.
+        let mut all = self.deletes.lock();
+        let deletes = all.entry(signal).or_default();
+        deletes.add(self.wal.stats().next.0);
+        if let Some((disk, dir)) = &self.data_dir
+            && let Err(error) = deletes.write(&**disk, dir, signal)
+        {
+            tracing::warn!(error = %error_chain(&error), "after a restart, deleted records may count as copies");
+        }
+    }
+
+    /// See [`Deletes::last_before`].
+    pub(crate) fn last_delete_before(&self, signal: Signal, position: u64) -> u64 {
+        self.deletes.lock().get(&signal).map_or(0, |deletes| deletes.last_before(position))
+    }
+
+    /// The files of a signal's copies, if there is a data directory.
+    pub(crate) fn copies_files(&self, signal: Signal) -> Option<CopiesFiles> {
+        let (disk, dir) = self.data_dir.as_ref()?;
+        Some(CopiesFiles::in_dir(disk.clone(), dir, signal))
+    }
+
+    /// Saves a table from now on. `files` must have been loaded into it.
+    pub(crate) fn keep_saving(&self, signal: Signal, table: Arc<Mutex<RecordCopies>>, files: CopiesFiles) {
+        self.saved_copies.lock().push(SavedCopies { signal, table, files });
     }
 
     /// Figures of the log.
@@ -254,6 +306,7 @@ impl TelemetryLog {
             *retries_saved = released;
             self.save_retries(released);
         }
+        self.save_copies();
         let readers_bytes = self.wal.stats().limit_bytes / 8 * READERS_EIGHTHS_OF_LOG;
         let read = slowest_reader.map_or(u64::MAX, |slowest| slowest.max(self.wal.first_within(readers_bytes).0));
         let before = released.min(read);
@@ -270,6 +323,16 @@ impl TelemetryLog {
             // The log is trimmed anyway: a full log would refuse every sender.
             let error = error_chain(&error);
             tracing::warn!(error, "cannot save the recent requests; a retry after a restart may be stored twice");
+        }
+    }
+
+    fn save_copies(&self) {
+        for SavedCopies { signal, table, files } in self.saved_copies.lock().iter_mut() {
+            let sealed = self.positions().signals[signal_index((*signal).into())].sealed;
+            if let Err(error) = files.save(table, sealed) {
+                let error = error_chain(&error);
+                tracing::warn!(error, "cannot save the ids of recent records; a copy after a restart may be stored");
+            }
         }
     }
 

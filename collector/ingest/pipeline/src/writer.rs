@@ -10,14 +10,14 @@ mod unpack;
 pub use records::{ReadRequest, RecordReader};
 
 use crate::admission::Ingest;
-use crate::decoding::kept_ordinals;
+use crate::decoding::{DecodeError, IdentifiedRecords, kept_ordinals};
 use crate::entry::{IngestEntry, SeriesNote, signal_from_kind};
 use crate::ledger::{DropReason, Ledger};
 use crate::limits::{OVERDRAFT_SHARE_OF_BUDGET, REPLAY_READ_TIMEOUT, WRITER_STEP_BYTES};
+use crate::record_copies::RecordCopies;
 use crate::retries::{KnownRequest, RequestKey};
 use crate::series_limit::VerdictReader;
 use crate::series_verdict::SeriesVerdict;
-use crate::span_copies::SpanCopies;
 use crate::store_queue::PendingRequest;
 use crate::telemetry_log::{HandledEntry, TelemetryLog};
 use crate::written_series::{DroppedPoints, WrittenSeriesCache};
@@ -47,8 +47,6 @@ pub struct StoreWriter {
     log: Arc<TelemetryLog>,
     routes: Vec<SignalRoute>,
     counter: Option<RecordCounter>,
-    /// `None` without a store of spans.
-    span_copies: Option<Mutex<SpanCopies>>,
 }
 
 /// The path of one signal, from its admission to its store.
@@ -60,7 +58,7 @@ struct SignalRoute {
 /// Where requests become readable.
 enum Destination {
     /// Log records or spans.
-    Records(Arc<RecordStore>),
+    Records { store: Arc<RecordStore>, copies: Arc<Mutex<RecordCopies>> },
     /// The newest values, and the history of all that were sent.
     Metrics { fleet: Arc<LiveSeries>, history: Arc<MetricStore>, written: WrittenSeriesCache },
 }
@@ -88,16 +86,14 @@ pub struct ReplayReport {
 impl StoreWriter {
     /// A writer without stores. Entries of a signal that gets none are left alone.
     pub fn new(log: Arc<TelemetryLog>) -> StoreWriter {
-        StoreWriter { log, routes: Vec::new(), counter: None, span_copies: None }
+        StoreWriter { log, routes: Vec::new(), counter: None }
     }
 
     /// Adds the store of logs or spans. It reports that records are missing until [`StoreWriter::replay`] is done.
     pub fn with_records(mut self, ingest: Arc<Ingest>, store: Arc<RecordStore>) -> StoreWriter {
         store.set_replaying(self.log.is_replaying());
-        if ingest.signal() == Telemetry::Spans {
-            self.span_copies = Some(Mutex::new(SpanCopies::new(ingest.budget().limit_bytes())));
-        }
-        self.routes.push(SignalRoute { ingest, destination: Destination::Records(store) });
+        let copies = Arc::new(Mutex::new(RecordCopies::new(ingest.budget().limit_bytes())));
+        self.routes.push(SignalRoute { ingest, destination: Destination::Records { store, copies } });
         self
     }
 
@@ -128,7 +124,20 @@ impl StoreWriter {
         contain_panic(|| self.replay_entries()).expect("the replay does not panic")
     }
 
+    /// Loads the ids of the records that the replay will not decode again.
+    fn load_copies(&self) {
+        for route in &self.routes {
+            let Destination::Records { store, copies } = &route.destination else { continue };
+            let Some(mut files) = self.log.copies_files(store.signal()) else { continue };
+            let counted = self.counter.as_ref().map_or(u64::MAX, |counter| counter.history.sealed());
+            let read_from = store.sealed().min(counted.max(self.log.replay.start));
+            files.load(&mut copies.lock(), read_from, store.sealed());
+            self.log.keep_saving(store.signal(), copies.clone(), files);
+        }
+    }
+
     fn replay_entries(&self) -> Result<ReplayReport, WalError> {
+        self.load_copies();
         let first = Position(self.log.replay.start);
         let next = Position(self.log.replay.end);
         let mut reader = self.log.wal.replay(first);
@@ -187,7 +196,7 @@ impl StoreWriter {
         self.log.note_stored(&[], next.0);
         for route in &self.routes {
             match &route.destination {
-                Destination::Records(store) => store.set_replaying(false),
+                Destination::Records { store, .. } => store.set_replaying(false),
                 Destination::Metrics { .. } => {}
             }
         }
@@ -227,7 +236,7 @@ impl StoreWriter {
         }
     }
 
-    /// Decodes requests, makes their records readable, and counts them in the ledger. Returns the number of records, and the
+    /// Makes the records of requests readable, and counts them in the ledger. Returns the number of records, and the
     /// dropped points by the position of their request.
     fn store_step(
         &self,
@@ -243,7 +252,7 @@ impl StoreWriter {
             let number = number.expect("every signal that is admitted has a store");
             handled.push(self.take_request(&self.routes[number], pending, origin, &mut taken[number]));
             // At once, while the decoded records are in the processor's cache. The next request reuses their memory.
-            if let Destination::Records(store) = &self.routes[number].destination {
+            if let Destination::Records { store, .. } = &self.routes[number].destination {
                 store.append(std::mem::take(&mut taken[number].new));
             }
             if let Some(spill) = &mut spill {
@@ -286,26 +295,24 @@ impl StoreWriter {
             counter.reach(position);
         }
         let counter = self.counter.as_ref().filter(|counter| counter.wants(tenant, signal, position));
-        let copies = if signal == Telemetry::Spans { self.span_copies.as_ref() } else { None };
-        if let Destination::Records(store) = &route.destination
+        if let Destination::Records { store, copies } = &route.destination
             && let Some(counter) = counter
             && origin == Origin::Replay
             && position < store.sealed()
         {
             // Its records are in parts already, but its counts are not.
-            if let Ok(batch) = decode_new_records(&route.ingest, store.signal(), &mut pending, copies) {
+            if let Ok(batch) = take_new_records(&route.ingest, store.signal(), &mut pending, copies) {
                 counter.count(&pending, origin, &batch);
                 entry.is_counted = true;
             }
         } else if self.is_repeat(ledger, &mut pending) {
             route.destination.pass_over(&pending, &mut taken.new);
         } else {
-            match route.destination.take(&route.ingest, pending, origin, counter, copies, &mut taken.new) {
+            match route.destination.take(&route.ingest, pending, origin, counter, &mut taken.new) {
                 Err(error) => drop_undecodable(ledger, position, (tenant, signal), records, &error),
                 Ok(verdict) => {
                     let dropped = verdict.as_ref().map_or(0, |verdict| drop_points(ledger, tenant, verdict));
-                    let new = if copies.is_some() { taken.new.last() } else { None };
-                    let duplicates = new.map_or(0, |new| records - new.batch.len() as u64);
+                    let duplicates = taken.new.last().map_or(0, |new| records - new.batch.len() as u64);
                     if duplicates > 0 {
                         ledger.drop_records(tenant, signal, duplicates, DropReason::Duplicate);
                     }
@@ -361,7 +368,7 @@ impl Destination {
     /// Entries before this position are sealed, and no longer need the log.
     fn sealed(&self) -> u64 {
         match self {
-            Destination::Records(store) => store.sealed(),
+            Destination::Records { store, .. } => store.sealed(),
             Destination::Metrics { history, .. } => history.sealed(),
         }
     }
@@ -369,7 +376,7 @@ impl Destination {
     /// Memory in use beyond the budget.
     fn uncharged_bytes(&self) -> u64 {
         match self {
-            Destination::Records(store) => store.stats().uncharged_bytes,
+            Destination::Records { store, .. } => store.stats().uncharged_bytes,
             Destination::Metrics { history, .. } => history.head_stats().uncharged_bytes,
         }
     }
@@ -380,7 +387,7 @@ impl Destination {
         let position = pending.position;
         let received = pending.received_at;
         match self {
-            Destination::Records(_) => {
+            Destination::Records { .. } => {
                 let batch = DecodedRecords::default();
                 new.push(NewRecords { tenant, position, received, batch, ordinals: None, reservation: None });
             }
@@ -388,7 +395,7 @@ impl Destination {
         }
     }
 
-    /// Decodes a request. Points of metrics can be read at once; records go to `new`. Returns the points that were
+    /// Stores a request. Points of metrics can be read at once; records go to `new`. Returns the points that were
     /// dropped at a limit of series.
     fn take(
         &self,
@@ -396,12 +403,11 @@ impl Destination {
         mut pending: PendingRequest,
         origin: Origin,
         counter: Option<&RecordCounter>,
-        copies: Option<&Mutex<SpanCopies>>,
         new: &mut Vec<NewRecords>,
     ) -> Result<Option<SeriesVerdict>, DecodeError> {
         let dropped = match self {
-            Destination::Records(store) => {
-                let batch = decode_new_records(ingest, store.signal(), &mut pending, copies)?;
+            Destination::Records { store, copies } => {
+                let batch = take_new_records(ingest, store.signal(), &mut pending, copies)?;
                 if let Some(counter) = counter {
                     counter.count(&pending, origin, &batch);
                 }
@@ -431,8 +437,7 @@ impl Destination {
                 })
             }
             Destination::Metrics { fleet, history, .. } => {
-                let batch = codecs::otlp::records::decode_metrics(&pending.message, &pending.rejected)?;
-                check_count(batch.len(), &pending)?;
+                let batch = pending.take_metrics()?;
                 let PendingRequest { tenant, position, received_at, .. } = pending;
                 let rows = fleet.advance(position, || {
                     history.write(tenant, |sink| fleet.take(tenant, received_at, batch, Some(sink)))
@@ -660,45 +665,27 @@ impl ReplayMemory<'_> {
     }
 }
 
-/// Why an acknowledged request cannot be stored.
-#[derive(Debug, thiserror::Error)]
-enum DecodeError {
-    #[error(transparent)]
-    Wire(#[from] codecs::CodecError),
-    #[error("{found} records were decoded, but {acknowledged} were acknowledged")]
-    Count { found: usize, acknowledged: u32 },
-}
-
-fn decode_records(ingest: &Ingest, signal: Signal, pending: &PendingRequest) -> Result<DecodedRecords, DecodeError> {
-    let mut batch = codecs::otlp::records::decode(signal, &pending.message, &pending.rejected)?;
-    check_count(batch.len(), pending)?;
-    ingest.complete(&mut batch, pending.tenant, pending.received_at, pending.head_bytes);
-    Ok(batch)
-}
-
-/// Decodes a request without the spans that are stored already, which it adds to the records that `pending` leaves out.
-fn decode_new_records(
+/// The records of a request without the copies of stored ones, which it adds to the records that `pending` leaves out.
+fn take_new_records(
     ingest: &Ingest,
     signal: Signal,
     pending: &mut PendingRequest,
-    copies: Option<&Mutex<SpanCopies>>,
+    copies: &Mutex<RecordCopies>,
 ) -> Result<DecodedRecords, DecodeError> {
-    let batch = decode_records(ingest, signal, pending)?;
-    let rows = copies.map(|copies| copies.lock().note(pending.tenant, &batch, pending.received_at)).unwrap_or_default();
+    let oldest = ingest.limits(pending.tenant, pending.received_at).oldest;
+    let IdentifiedRecords { batch, fingerprints } = pending.take_records(signal, oldest)?;
+    let since = ingest.log().last_delete_before(signal, pending.position);
+    let rows = copies.lock().note(&fingerprints, pending.position, since, pending.received_at);
     if rows.is_empty() {
         return Ok(batch);
     }
-    drop(batch);
+    // Copies are rare, so the message is decoded again without them.
+    drop((batch, fingerprints));
     let kept = kept_ordinals(pending.records, &pending.rejected);
     pending.rejected.extend(rows.iter().map(|row| kept[*row]));
     pending.rejected.sort_unstable();
     pending.records -= u32::try_from(rows.len()).expect("they are among the records");
-    decode_records(ingest, signal, pending)
-}
-
-fn check_count(found: usize, pending: &PendingRequest) -> Result<(), DecodeError> {
-    let acknowledged = pending.records;
-    if found == acknowledged as usize { Ok(()) } else { Err(DecodeError::Count { found, acknowledged }) }
+    Ok(pending.take_records(signal, oldest)?.batch)
 }
 
 fn new_records(pending: PendingRequest, batch: DecodedRecords) -> NewRecords {

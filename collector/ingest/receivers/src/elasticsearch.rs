@@ -13,7 +13,7 @@ use crate::state::ReceiverState;
 use crate::translated::{AdmittedRequest, TranslationResult, refused, reply, with_rejections};
 use basics::Reservation;
 use bytes::Bytes;
-use codecs::elasticsearch::{self, Bulk};
+use codecs::elasticsearch::{self, Bulk, DocumentAddress};
 use http::header::ACCEPT;
 use http::{HeaderValue, Method, Request, Response, StatusCode};
 use http_body::Body;
@@ -44,7 +44,7 @@ impl TranslationResult for Bulk {
 /// What a path is for.
 enum Target<'p> {
     Bulk { index: &'p str },
-    Document { index: &'p str },
+    Document { index: &'p str, id: &'p str },
 }
 
 /// True for a path below the prefix.
@@ -85,30 +85,31 @@ where
         Some(Target::Bulk { index }) => {
             let outcome = shared
                 .receive(request, Telemetry::Logs, Protocol::Elasticsearch, coding, |body: &[u8], out: &mut _| {
-                    elasticsearch::from_bulk(body, &decode_index(index), out)
+                    elasticsearch::from_bulk(body, &decode_name(index), out)
                 })
                 .await;
             outcome.map(|AdmittedRequest { result, receipt, response_memory }| {
                 with_rejections(bulk_reply(&result, &receipt, response_memory), &receipt)
             })
         }
-        Some(Target::Document { index }) => {
+        Some(Target::Document { index, id }) => {
+            let index = decode_name(index);
+            let id = decode_name(id);
+            let address = DocumentAddress { index: &index, id: &id };
             let outcome = shared
                 .receive(request, Telemetry::Logs, Protocol::Elasticsearch, coding, |body: &[u8], out: &mut _| {
-                    elasticsearch::from_document(body, &decode_index(index), out)
+                    elasticsearch::from_document(body, address, out)
                 })
                 .await;
-            outcome.map(|AdmittedRequest { receipt, .. }| {
-                with_rejections(document_reply(&decode_index(index), &receipt), &receipt)
-            })
+            outcome.map(|AdmittedRequest { receipt, .. }| with_rejections(document_reply(address, &receipt), &receipt))
         }
     };
     answered.unwrap_or_else(|error| refused(shared, &error, failure))
 }
 
-/// Decodes the percent escapes in the name of an index.
-fn decode_index(index: &str) -> std::borrow::Cow<'_, str> {
-    percent_decode_str(index).decode_utf8_lossy()
+/// Decodes the percent escapes in the name of an index, or in an id.
+fn decode_name(name: &str) -> std::borrow::Cow<'_, str> {
+    percent_decode_str(name).decode_utf8_lossy()
 }
 
 /// An error as Elasticsearch writes it.
@@ -130,7 +131,8 @@ fn target_from_path(path: &str) -> Option<Target<'_>> {
         ["_bulk"] => Some(Target::Bulk { index: "" }),
         [index, "_bulk"] | [index, _, "_bulk"] => Some(Target::Bulk { index }),
         // `events` is the type that rsyslog gives its documents by default.
-        [index, "_doc" | "events"] | [index, "_doc" | "_create", _] => Some(Target::Document { index }),
+        [index, "_doc" | "events"] => Some(Target::Document { index, id: "" }),
+        [index, "_doc" | "_create", id] => Some(Target::Document { index, id }),
         _ => None,
     }
 }
@@ -178,13 +180,13 @@ fn failed_item(reason: &str) -> serde_json::Value {
     json!({ "status": 400, "error": { "type": "illegal_argument_exception", "reason": reason } })
 }
 
-fn document_reply(index: &str, receipt: &Receipt) -> Response<ReplyBody> {
+fn document_reply(DocumentAddress { index, id }: DocumentAddress<'_>, receipt: &Receipt) -> Response<ReplyBody> {
     if receipt.rejected > 0 {
         return failure(StatusCode::BAD_REQUEST, &receipt.message);
     }
     json_reply(
         StatusCode::CREATED,
-        json!({ "_index": index, "_id": "", "_version": 1, "result": "created" }).to_string(),
+        json!({ "_index": index, "_id": id, "_version": 1, "result": "created" }).to_string(),
     )
 }
 

@@ -16,10 +16,12 @@ pub(crate) const PIECE_BYTES: usize = 1024 * 1024;
 pub(crate) const SWELLING_MAX: usize = 64;
 /// See [`SWELLING_MAX`].
 pub(crate) const SWELLING_BYTES: usize = 256 * 1024;
-/// Bodies beyond this, compressed or decompressed, are inflated and validated off the event loop: they take over half a
+/// Bodies beyond this, compressed or decompressed, are inflated and translated off the event loop: they take over half a
 /// millisecond.
 pub(crate) const INLINE_BYTES_MAX: usize = 256 * 1024;
 const _: () = assert!(INLINE_BYTES_MAX <= SWELLING_BYTES);
+/// The same for admission, which also decodes the records and reads their lines.
+pub(crate) const INLINE_ADMISSION_BYTES_MAX: usize = 64 * 1024;
 /// A tenant may run one long decompression per worker of the event loop, and at least this many. Further ones wait.
 pub(crate) const INFLATERS_PER_TENANT_MIN: usize = 2;
 /// Longest request for a mark, which is parsed on the event loop. A longer one is refused.

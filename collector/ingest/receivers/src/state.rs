@@ -4,7 +4,7 @@
 
 use crate::body::{BodyAllowance, BodyError, ReservedBody};
 use crate::error::{ReceiveError, to_refuse_reason};
-use crate::limits::{ARRIVING_SHARE_OF_BUDGET, STORE_POLL_INTERVAL, STORE_WAIT};
+use crate::limits::{ARRIVING_SHARE_OF_BUDGET, INLINE_ADMISSION_BYTES_MAX, STORE_POLL_INTERVAL, STORE_WAIT};
 use crate::new_tenants::NewTenants;
 use crate::retry_hint::RetryHints;
 use basics::{MemoryBudget, TenantId, TenantName};
@@ -188,7 +188,8 @@ impl ReceiverState {
         let BodyEncoding { format, coding } = encoding;
         let ReservedBody { raw, plain, reservation } = body;
         let (done, response) = tokio::sync::oneshot::channel();
-        let bytes = if has_slow_rules { usize::MAX } else { plain.len() };
+        let is_slow = has_slow_rules || plain.len() > INLINE_ADMISSION_BYTES_MAX;
+        let bytes = if is_slow { usize::MAX } else { plain.len() };
         let request = IngestRequest { tenant, format, coding, raw, plain, reservation: reservation.out_of_share() };
         crate::body::off_the_loop(bytes, || {
             let done = Box::new(move |verdict| {

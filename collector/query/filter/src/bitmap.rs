@@ -58,7 +58,8 @@ impl RowBitmap {
         }
     }
 
-    pub(crate) fn set(&mut self, row: usize) {
+    /// Adds a record.
+    pub fn set(&mut self, row: usize) {
         self.words[row / 64] |= 1 << (row % 64);
     }
 

@@ -68,6 +68,7 @@ pub use parsed_fields::{parse_json, parse_logfmt};
 pub use regex::compile as compile_regex;
 pub use row::{RowFilter, RowValues};
 pub use series_guard::SeriesGuard;
+pub use service_label::may_be_service_label;
 pub use slice::Slice;
 pub use worker_pool::{Job, WorkerPool, Workers};
 

@@ -16,6 +16,11 @@ pub(crate) struct ServiceLabelTest {
     is_case_ignored: bool,
 }
 
+/// False for a value that matches only the services with this very name.
+pub fn may_be_service_label(value: &str) -> bool {
+    value.contains(['.', '/']) || value == UNNAMED_SERVICE
+}
+
 impl ServiceLabelTest {
     /// `None` when the filter is not about a service, or has no value that could be a label.
     pub(crate) fn from_filter(filter: &Filter) -> Option<ServiceLabelTest> {
@@ -29,7 +34,7 @@ impl ServiceLabelTest {
         let mut test =
             ServiceLabelTest { labels: HashSet::new(), is_case_ignored: matches!(filter, Filter::Text { .. }) };
         let values = values.iter().map(|value| test.folded(value.to_string()));
-        test.labels = values.filter(|value| value.contains(['.', '/']) || value == UNNAMED_SERVICE).collect();
+        test.labels = values.filter(|value| may_be_service_label(value)).collect();
         (!test.labels.is_empty()).then_some(test)
     }
 

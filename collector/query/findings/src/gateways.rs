@@ -5,11 +5,9 @@
 use crate::finding::PatternSource;
 use crate::shared::value_text;
 use model::Record;
+use model::conventions::{ACCESS_PATH, ACCESS_STATUS};
 use std::collections::BTreeSet;
 
-/// The fields of access logs.
-const STATUS_KEYS: [&str; 4] = ["status", "response_code", "http.response.status_code", "DownstreamStatus"];
-const PATH_KEYS: [&str; 6] = ["path", "url.path", "request_uri", "uri", "request", "RequestPath"];
 /// The statuses with which a proxy says that it got no response, or that the client gave up waiting for one.
 const NO_RESPONSE: [&str; 4] = ["499", "502", "503", "504"];
 /// How nginx, Envoy, HAProxy and Apache speak of a server that they cannot use.
@@ -28,16 +26,17 @@ const UPSTREAM_WORDS: [&str; 8] = [
 pub(crate) fn describe(records: &[Record]) -> Option<(PatternSource, Option<String>)> {
     let newest = records.first()?;
     let is_status = |status: &str| status.parse().is_ok_and(|code: u16| (400..600).contains(&code));
-    if !field(newest, &STATUS_KEYS).is_some_and(|status| is_status(&status)) || field(newest, &PATH_KEYS).is_none() {
+    if !field(newest, &ACCESS_STATUS).is_some_and(|status| is_status(&status)) || field(newest, &ACCESS_PATH).is_none()
+    {
         let message = newest.message();
         return UPSTREAM_WORDS
             .iter()
             .any(|words| message.contains(words))
             .then(|| (PatternSource::Upstream, nginx_error(&message)));
     }
-    let statuses: BTreeSet<Box<str>> = records.iter().filter_map(|record| field(record, &STATUS_KEYS)).collect();
+    let statuses: BTreeSet<Box<str>> = records.iter().filter_map(|record| field(record, &ACCESS_STATUS)).collect();
     let is_unanswered = statuses.iter().any(|status| NO_RESPONSE.contains(&&**status));
-    let paths: Vec<Box<str>> = records.iter().filter_map(|record| field(record, &PATH_KEYS)).collect();
+    let paths: Vec<Box<str>> = records.iter().filter_map(|record| field(record, &ACCESS_PATH)).collect();
     let message = format!("status {} for {}", Vec::from_iter(statuses).join(", "), common_path(&paths));
     Some((if is_unanswered { PatternSource::Upstream } else { PatternSource::Access }, Some(message)))
 }

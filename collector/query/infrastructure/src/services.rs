@@ -4,6 +4,7 @@
 
 use crate::object::ObjectId;
 use log_parser::pod_name::workload_of_pod;
+use model::conventions::{NAMESPACE, NODE, POD};
 use model::{ServiceNames, Stream};
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -38,15 +39,19 @@ impl Services {
         let id = stream.service_id();
         let label: Arc<str> = names.label(&id).into();
         let cluster = stream.resource_text("k8s.cluster.name").unwrap_or_default().into();
-        let sender = Sender { cluster, namespace: id.k8s_namespace, service: label.clone() };
+        let sender = Sender {
+            cluster,
+            namespace: stream.resource_text_by(&NAMESPACE).unwrap_or_default().into(),
+            service: label.clone(),
+        };
         let host = stream.resource_text("host.name");
         // An SDK that knows nothing of Kubernetes still has the pod's name as that of its host.
-        if let Some(pod) = stream.resource_text("k8s.pod.name").or(host) {
+        if let Some(pod) = stream.resource_text_by(&POD).or(host) {
             note(&mut self.by_pod, pod, &sender);
             note(&mut self.by_workload, workload_of_pod(pod), &sender);
         }
         note(&mut self.by_name, &id.name, &sender);
-        if let Some(host) = stream.resource_text("k8s.node.name").or(host) {
+        if let Some(host) = stream.resource_text_by(&NODE).or(host) {
             self.by_host.entry(host.into()).or_default().insert(label);
         }
     }

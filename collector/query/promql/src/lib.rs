@@ -16,7 +16,6 @@ mod engine;
 mod error;
 mod output;
 mod query;
-mod worker_threads;
 
 mod parse;
 mod plan;
@@ -46,10 +45,10 @@ pub use engine::{Engine, Steps};
 pub use error::{Location, PromqlError};
 pub use histograms::{included_bounds, resampled};
 pub use limits::LEVELS_MAX;
+pub use model::{Alone, WorkerThreads};
 pub use output::{Point, QueryOutput, Series, Value};
 pub use parse::pattern::from_re2;
 pub use query::{Query, Settings, matchers};
-pub use worker_threads::{Alone, WorkerThreads};
 
 #[cfg(test)]
 mod tests;

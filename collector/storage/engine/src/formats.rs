@@ -18,3 +18,4 @@ pub(crate) mod select;
 pub mod series;
 pub(crate) mod shred;
 pub(crate) mod text_numbers;
+pub(crate) mod workers;

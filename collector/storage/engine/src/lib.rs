@@ -45,6 +45,7 @@ pub use formats::part::{
 };
 pub use formats::part_format::PartFormat;
 pub use formats::shred::{BodyKey, BodyKind, BodyName};
+pub use formats::workers::Workers;
 pub use formats::{manifest, series};
 pub use lifecycle::head::{Head, HeadSnapshot, HeadStats};
 pub use lifecycle::store::{

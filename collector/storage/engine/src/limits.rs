@@ -43,6 +43,8 @@ pub(crate) const SUMMARY_BYTES: u64 = 64 * MIB;
 pub(crate) const SUMMARY_SHARE_OF_BUDGET: u64 = 12;
 /// One seal or merge reserves at most this fraction of its budget, so that requests are still admitted beside both.
 pub(crate) const WORK_SHARE_OF_BUDGET: u64 = 3;
+/// Its further workers take at most this part of the budget besides. Fewer workers write the part then.
+pub(crate) const WORKERS_SHARE_OF_BUDGET: u64 = 6;
 /// In a part, a key gets a column when at least one in this many records has it. An empty value costs next to nothing on
 /// disk; what a column costs is its entry in the footer, once for each row group.
 pub const PART_RECORDS_PER_VALUE_MAX: usize = 64;

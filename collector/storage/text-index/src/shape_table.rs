@@ -22,6 +22,8 @@ pub struct ShapeTable {
     slots: Vec<u32>,
     /// What the variables of each shape have in common.
     forms: ShapeForms,
+    /// It has refused a shape of another table.
+    is_full: bool,
 }
 
 /// The shapes of a table in the order of their texts (by byte).
@@ -47,20 +49,25 @@ impl ShapeTable {
             hashes: Vec::new(),
             slots: vec![0; SLOTS_MIN],
             forms: ShapeForms::default(),
+            is_full: false,
         }
     }
 
     /// The number of a shape, a new one when it was not seen. `None` when it is new and the table is full, or it is too
     /// long.
     pub fn number(&mut self, shape: &str) -> Option<u32> {
-        if shape.len() > SHAPE_BYTES_MAX {
-            return None;
-        }
-        let hash = xxh3_64(shape.as_bytes());
+        self.number_hashed(shape, hash_shape(shape)?, None)
+    }
+
+    /// With `among`, a new shape gets a number only if that table has it.
+    fn number_hashed(&mut self, shape: &str, hash: u64, among: Option<&ShapeTable>) -> Option<u32> {
         let slot = match self.find(shape, hash)? {
             Probe::Known(number) => return Some(number),
             Probe::Free(slot) => slot,
         };
+        if among.is_some_and(|table| !matches!(table.find(shape, hash), Some(Probe::Known(_)))) {
+            return None;
+        }
         let number = u32::try_from(self.ends.len()).ok().filter(|number| *number < self.limits.count_max)?;
         if self.texts.len() + shape.len() > self.limits.text_bytes_max {
             return None;
@@ -80,6 +87,41 @@ impl ShapeTable {
         let number = self.number(split.shape)?;
         self.forms.widen_by(number, split);
         Some(number)
+    }
+
+    /// Like [`ShapeTable::take`], for the table of one row group that `whole` is going to [absorb](ShapeTable::absorb).
+    ///
+    /// Once `whole` is full, only its own shapes get a number.
+    pub fn take_for(&mut self, whole: &ShapeTable, split: Split<'_>) -> Option<u32> {
+        let number = self.number_hashed(split.shape, hash_shape(split.shape)?, whole.is_full.then_some(whole))?;
+        self.forms.widen_by(number, split);
+        Some(number)
+    }
+
+    /// Adds the shapes and forms of a row group's table, and returns their numbers here.
+    ///
+    /// `None` if one of them does not fit. This table is full from then on, and the row group has to be read again.
+    pub fn absorb(&mut self, group: &ShapeTable) -> Option<Vec<u32>> {
+        let mut numbers = Vec::with_capacity(group.count());
+        for (own_number, hash) in (0..).zip(&group.hashes) {
+            let shape = group.text(own_number).expect("each hash has a text");
+            let number = match self.find(shape, *hash) {
+                Some(Probe::Known(number)) => Some(number),
+                Some(Probe::Free(_)) if !self.is_full => self.number_hashed(shape, *hash, None),
+                Some(Probe::Free(_)) | None => None,
+            };
+            self.is_full |= number.is_none();
+            numbers.push(number?);
+        }
+        for (own_number, number) in (0..).zip(&numbers) {
+            self.forms.join(*number, group.forms.get(own_number));
+        }
+        Some(numbers)
+    }
+
+    /// An empty table with the same limits.
+    pub fn new_like(&self) -> ShapeTable {
+        ShapeTable::new(self.limits)
     }
 
     /// Adds the forms that a shape has in another part; `None` when they are not known.
@@ -166,6 +208,11 @@ impl ShapeTable {
             self.slots[slot] = u32::try_from(number + 1).expect("as many as were numbered");
         }
     }
+}
+
+/// `None` for a shape that is too long.
+fn hash_shape(shape: &str) -> Option<u64> {
+    (shape.len() <= SHAPE_BYTES_MAX).then(|| xxh3_64(shape.as_bytes()))
 }
 
 enum Probe {

@@ -28,11 +28,12 @@ pub const LOG_REMEDIES: [(&str, &str); 5] = [
 
 /// Describes a problem for one service. `count` and `name` appear in the message.
 ///
-/// For [`Problem::NoLogs`], `name` is the language of the SDK, and chooses the remedy.
+/// For [`Problem::NoLogs`], `name` is the language of the SDK, and chooses the remedy. For [`Problem::UnreadLevel`], it is the rule.
 pub fn advice_for(problem: Problem, service: &str, count: u64, name: &str) -> Advice {
     let (what, remedy) = texts(problem, count, name);
     let message = if service.is_empty() { what } else { format!("{service}: {what}") };
-    Advice { count, message, name: name.to_owned(), problem, remedy: remedy.to_owned(), service: service.to_owned() }
+    let remedy = if problem == Problem::UnreadLevel { format!("{remedy} {name}") } else { remedy.to_owned() };
+    Advice { count, message, name: name.to_owned(), problem, remedy, service: service.to_owned() }
 }
 
 fn log_remedy(language: &str) -> &'static str {
@@ -51,6 +52,10 @@ fn texts(problem: Problem, count: u64, name: &str) -> (String, &'static str) {
         Problem::NoLevel => (
             format!("no log record has a level ({count} checked)"),
             "send severityNumber or severityText so that errors can be detected",
+        ),
+        Problem::UnreadLevel => (
+            format!("log records without a level seem to have one in their lines ({count} checked)"),
+            "to read it, add this ingestion rule:",
         ),
         Problem::NoTraceId => (
             format!("no log record has a trace id ({count} checked)"),

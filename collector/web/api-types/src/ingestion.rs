@@ -17,7 +17,7 @@ pub struct Advice {
     /// The problem, as a sentence.
     #[schemars(description = "")]
     pub message: String,
-    /// The metric or the example that `message` names, or the SDK's language for `no_logs`; empty for none.
+    /// The metric or the example that `message` names, the SDK's language for `no_logs`, or the rule for `unread_level`; empty for none.
     pub name: String,
     pub problem: Problem,
     /// What to change.
@@ -33,6 +33,7 @@ pub struct Advice {
 pub enum Problem {
     NoService,
     NoLevel,
+    UnreadLevel,
     NoTraceId,
     NoLogs,
     NotInstrumented,

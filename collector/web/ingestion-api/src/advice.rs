@@ -3,6 +3,7 @@
 //! `outrigger doctor` and the web UI show all of it. A search or a PromQL query that finds nothing shows the part
 //! that may be the reason. [`api_core::advice`] lists the problems.
 
+mod level_rule;
 mod metrics;
 mod records;
 

@@ -27,3 +27,8 @@ pub(crate) const SAVED_INGESTION_RULES_MAX: usize = 50;
 pub(crate) const SAVED_REGEX_BYTES_MAX: usize = 32 * 1024 * 1024;
 /// Largest file of saved ingestion rules, which all tenants share.
 pub(crate) const SAVED_INGESTION_RULES_BYTES_MAX: u64 = 4 * 1024 * 1024;
+
+/// Most services whose records without a level are searched for one. Those with the most such records come first.
+pub(crate) const LEVEL_SERVICES_MAX: usize = 100;
+/// The records of each that are read for that.
+pub(crate) const LEVEL_SAMPLE_RECORDS: usize = 256;

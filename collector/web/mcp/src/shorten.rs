@@ -76,8 +76,7 @@ impl Shortener {
         if let Some(resource) = fields.get_mut("resource").and_then(Value::as_object_mut)
             && !self.is_full
         {
-            let instance = ["k8s.pod.name", "service.instance.id", "host.name"];
-            let instance = instance.into_iter().find(|name| resource.contains_key(*name));
+            let instance = model::conventions::INSTANCE.into_iter().find(|name| resource.contains_key(*name));
             resource.retain(|name, _| name == "service.version" || Some(name.as_str()) == instance);
         }
         fields.retain(|_, value| !value.as_object().is_some_and(Map::is_empty));

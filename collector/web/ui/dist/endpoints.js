@@ -1,1 +1,1 @@
-import{Qr as e}from"./shared.js";async function t(t){return e(`/ui/endpoints.json`,{},t)}export{t};
+import{$r as e}from"./shared.js";async function t(t){return e(`/ui/endpoints.json`,{},t)}export{t};

@@ -1,1 +1,1 @@
-import{Ai as e,Di as t,Fr as n,Ft as r,Lt as i,Y as a,ir as o,pt as s,ut as c}from"./shared.js";document.querySelector(`link[rel=icon]`)?.setAttribute(`href`,t(`/ui/mark.svg`)),c(),n(),i(),s(),r(),e(o(a,{}),document.body);
+import{Ft as e,Ir as t,Lt as n,Oi as r,Y as i,ar as a,ji as o,pt as s,ut as c}from"./shared.js";document.querySelector(`link[rel=icon]`)?.setAttribute(`href`,r(`/ui/mark.svg`)),c(),t(),n(),s(),e(),o(a(i,{}),document.body);

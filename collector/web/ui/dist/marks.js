@@ -1,1 +1,1 @@
-import{Zr as e,_r as t}from"./shared.js";var n=50;async function r(r,i){let{records:a}=await e(`/api/v1/logs/search`,{...t(r.start,r.end),q:`event_name=mark`,limit:n},i);return a.map(({time:e,body:t})=>({time:Date.parse(e),text:typeof t==`string`?t:JSON.stringify(t)}))}export{r as t};
+import{Qr as e,vr as t}from"./shared.js";var n=50;async function r(r,i){let{records:a}=await e(`/api/v1/logs/search`,{...t(r.start,r.end),q:`event_name=mark`,limit:n},i);return a.map(({time:e,body:t})=>({time:Date.parse(e),text:typeof t==`string`?t:JSON.stringify(t)}))}export{r as t};

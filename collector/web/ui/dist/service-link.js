@@ -1,1 +1,1 @@
-import{E as e,a,ir as n,on as r}from"./shared.js";function i({service:i,colour:t=a(i)}){return n(`a`,{class:t,href:e(i),title:r(i),children:r(i)})}export{i as t};
+import{E as e,a,ar as n,on as r}from"./shared.js";function i({service:i,colour:t=a(i)}){return n(`a`,{class:t,href:e(i),title:r(i),children:r(i)})}export{i as t};

@@ -94,3 +94,19 @@ fn a_link_to_the_graph_of_prometheus_leads_to_the_chart() {
     let response = ask("/graph?g0.expr=a+%2B+b&g0.tab=1", &[]).unwrap();
     assert_eq!(response.headers()[LOCATION], "ui/metrics?q=a+%2B+b");
 }
+
+#[test]
+fn the_page_has_the_conventions_of_the_collector() {
+    use model::conventions::{CALLED_DESTINATION, CALLED_PROVIDER, CALLED_SERVER, HTTP_STATUS, NAMESPACE, NODE, POD};
+    let want = serde_json::json!({
+        "pod": POD,
+        "namespace": NAMESPACE,
+        "node": NODE,
+        "httpStatus": HTTP_STATUS,
+        "calledServer": CALLED_SERVER,
+        "calledDestination": CALLED_DESTINATION,
+        "calledProvider": CALLED_PROVIDER,
+    });
+    let found: serde_json::Value = serde_json::from_str(include_str!("../web/src/lib/conventions.json")).unwrap();
+    assert_eq!(found, want, "write this into web/src/lib/conventions.json:\n{want:#}");
+}

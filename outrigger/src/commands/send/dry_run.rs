@@ -145,6 +145,9 @@ impl DryRun {
         for (count, remark) in remarks.into_iter().filter(|(count, _)| *count > 0) {
             text.push_str(&format!("  {} {remark}\n", HumanCount(count)));
         }
+        for (path, doubt) in &self.counts.doubts {
+            text.push_str(&format!("  {}\n", super::summary::doubt_text(path, doubt)));
+        }
         text
     }
 }

@@ -7,7 +7,7 @@ use crate::output::follow_up::FollowUp;
 use crate::output::times::second;
 use crate::plural::counted;
 use basics::{Clock, Timestamp};
-use collector::client::{Counts, PartialSuccess};
+use collector::client::{Counts, Doubt, PartialSuccess};
 use indicatif::{HumanCount, ProgressBar};
 use service::SystemClock;
 use service::escape::escaped;
@@ -51,14 +51,18 @@ impl Summary {
         }
     }
 
-    pub(super) fn add(&mut self, counts: Counts, request: Option<&Request>, result: UploadResult) {
+    pub(super) fn add(&mut self, mut counts: Counts, request: Option<&Request>, result: UploadResult) {
         let UploadResult { records, rejection, is_of_file } = result;
         if counts.omitted_messages > 0 && self.counts.omitted_messages == 0 {
             self.warn("journalctl has omitted long messages; run it with --all");
         }
         if counts.undecodable > 0 && self.counts.undecodable == 0 {
-            self.warn("some bytes are not UTF-8, and are replaced; to keep them, name the encoding, such as --encoding euc-kr");
+            self.warn("some bytes are not UTF-8, and are stored as escapes such as %B0; name the encoding, such as --encoding euc-kr");
         }
+        for (path, doubt) in std::mem::take(&mut counts.doubts) {
+            self.warn(&doubt_text(&path, &doubt));
+        }
+        let times = counts.times;
         self.counts.add(counts);
         self.requests += u64::from(is_of_file);
         self.stored += records.saturating_sub(rejection.rejected);
@@ -84,7 +88,7 @@ impl Summary {
         {
             // The records that are too old are the oldest.
             let oldest = match too_old {
-                0 => counts.times.map(|(oldest, _)| oldest),
+                0 => times.map(|(oldest, _)| oldest),
                 count => request.times().get(usize::try_from(count).unwrap_or(usize::MAX)).copied(),
             };
             self.oldest_stored = self.oldest_stored.into_iter().chain(oldest).min();
@@ -147,6 +151,11 @@ impl Summary {
     fn warn(&self, text: &str) {
         self.progress.suspend(|| eprintln!("warning: {text}"));
     }
+}
+
+/// A guess about a file, after the file's path.
+pub(super) fn doubt_text(path: &str, doubt: &Doubt) -> String {
+    if path.is_empty() { doubt.to_string() } else { format!("{}: {doubt}", escaped(path)) }
 }
 
 /// The reasons of a response with their counts, which add up to its count of rejected records.

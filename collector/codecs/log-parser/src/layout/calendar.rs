@@ -46,6 +46,10 @@ impl Calendar {
         Calendar { zone, previous: None, written_at: None, ahead: None }
     }
 
+    pub(super) fn is_zone_given(&self) -> bool {
+        matches!(self.zone, DefaultZone::Given(_))
+    }
+
     pub(super) fn zone(&self) -> Zone {
         let (DefaultZone::Given(zone) | DefaultZone::Assumed(zone)) = self.zone;
         zone

@@ -200,9 +200,32 @@ pub(super) fn choose(candidates: &[TimeField], sample: &[String], written: Times
 pub(super) fn best<'c>(candidates: &'c [TimeField], lines: &[&str], written: Timestamp) -> Option<&'c TimeField> {
     candidates.iter().min_by_key(|field| {
         let times = field.times(lines, written);
-        let days: i64 = times.array_windows().map(|[earlier, later]| (later - earlier).abs() / DAY_NANOS).sum();
-        (Reverse(times.len()), days, times.last().map(|time| time.abs_diff(written.0)))
+        (Reverse(times.len()), days_between(&times), times.last().map(|time| time.abs_diff(written.0)))
     })
+}
+
+/// The best other candidate that reads the same lines as other times, unless the file's own time confirms `chosen`.
+pub(super) fn rival(
+    chosen: &TimeField,
+    candidates: &[TimeField],
+    lines: &[&str],
+    written: Timestamp,
+) -> Option<TimeField> {
+    let times = chosen.times(lines, written);
+    if times.last()?.abs_diff(written.0) <= NEAR_NANOS {
+        return None;
+    }
+    let read_lines: Vec<&str> = lines.iter().copied().filter(|line| chosen.read(line, written).is_some()).collect();
+    let mut rivals = candidates.to_vec();
+    rivals.retain(|field| {
+        let others = field.times(&read_lines, written);
+        others.len() == times.len() && others != times && days_between(&others) <= days_between(&times)
+    });
+    best(&rivals, &read_lines, written).cloned()
+}
+
+fn days_between(times: &[i64]) -> i64 {
+    times.array_windows().map(|[earlier, later]| (later - earlier).abs() / DAY_NANOS).sum()
 }
 
 /// The formats that have the form of the start of a text.

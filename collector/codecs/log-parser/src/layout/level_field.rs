@@ -41,6 +41,8 @@ pub(super) struct LevelField {
     pub(super) is_usual: bool,
     /// The writer spells its levels like words of a sentence, as in `10:00:00 Info started`.
     has_lower_case: bool,
+    /// All its names are letters that could mean something else.
+    pub(super) may_be_flag: bool,
 }
 
 /// A field of a header that has the name of a level.
@@ -55,6 +57,11 @@ struct LevelName<'t> {
 impl LevelName<'_> {
     fn is_word(self) -> bool {
         self.text.len() > 1
+    }
+
+    /// False for a letter that may also be a flag, a direction or a drive.
+    fn is_evident(self) -> bool {
+        self.is_word() || self.text == "I"
     }
 
     fn is_among(self, words: &[&str]) -> bool {
@@ -88,7 +95,8 @@ impl LevelField {
                 continue;
             }
             let has_lower_case = names.iter().any(|name| has_lower_case(name.text) && !name.may_begin_sentence());
-            let found = LevelField { has_lower_case, ..position };
+            let may_be_flag = !names.iter().any(|name| name.is_evident());
+            let found = LevelField { has_lower_case, may_be_flag, ..position };
             if names.iter().any(|name| name.is_word() && !name.is_bare) || with_letters.is_none() && has_lower_case {
                 return Some(found);
             }
@@ -105,14 +113,23 @@ impl LevelField {
                 index,
                 is_usual: false,
                 has_lower_case: false,
+                may_be_flag: false,
             })
         })
     }
 
     /// The severity number in this field of a line.
     pub(super) fn read(self, line: Surroundings<'_>) -> Option<u8> {
-        let name = self.name(line)?;
-        (self.has_lower_case || !name.may_begin_sentence()).then_some(name.severity)
+        self.level_name(line).map(|name| name.severity)
+    }
+
+    /// The level as this line spells it.
+    pub(super) fn text(self, line: Surroundings<'_>) -> Option<&str> {
+        self.level_name(line).map(|name| name.text)
+    }
+
+    fn level_name(self, line: Surroundings<'_>) -> Option<LevelName<'_>> {
+        self.name(line).filter(|name| self.has_lower_case || !name.may_begin_sentence())
     }
 
     fn name(self, line: Surroundings<'_>) -> Option<LevelName<'_>> {
@@ -150,11 +167,11 @@ fn are_levels(names: &[LevelName<'_>], records: usize) -> bool {
 /// Whether nearly all records have a name that is unlikely to be a word of a message, a flag, a direction or the letter of a drive.
 fn are_nothing_else(names: &[LevelName<'_>], records: usize) -> bool {
     let names: Vec<_> = names.iter().filter(|name| !name.is_among(&COMMON_WORDS)).collect();
-    let has_evident_name = names.iter().any(|name| name.is_word() || name.text == "I");
+    let has_evident_name = names.iter().any(|name| name.is_evident());
     has_evident_name && names.len() >= RECORDS_MIN && 10 * names.len() >= 9 * records
 }
 
-/// Whether a line without a known level may still turn out to be a warning or an error, once its writer's layout is learned.
+/// Whether a line without a known level may be a warning or an error.
 ///
 /// This depends on the line alone, and errs towards yes: any word of the header counts.
 pub fn may_state_problem(line: &str) -> bool {

@@ -4,8 +4,8 @@
 
 use super::{Goal, MaskJob, Outcome, Rewriter};
 use crate::copies::{
-    ERROR_KEY, MESSAGE_KEY, RESOURCE_COPIES, distinct_part, is_access_line, is_from_shipper, last_bytes,
-    text_attributes, text_value,
+    ERROR_KEY, MESSAGE_KEY, RESOURCE_COPIES, access_line_pieces, distinct_part, is_access_line, is_from_shipper,
+    last_bytes, text_attributes, text_value,
 };
 use crate::forms::{Form, RequestForm};
 use crate::known_values::{KnownValues, Occurrence};
@@ -25,6 +25,8 @@ pub(super) struct Following<'a> {
     rules: &'a [&'a MaskRule],
     /// The secrets that are found belong to a record that is being written for the first time.
     pub(super) is_collecting: bool,
+    /// The record's attributes are pieces of its line, and an operator's pattern may need the rest of the line to match.
+    follows_pieces: bool,
     secrets: BTreeMap<Vec<u8>, Occurrence>,
     /// The counts before the current record.
     counts: Vec<u64>,
@@ -44,6 +46,7 @@ impl<'a> Following<'a> {
             is_on,
             rules,
             is_collecting: false,
+            follows_pieces: false,
             secrets: BTreeMap::new(),
             counts: Vec::new(),
             message_rule: rules.iter().position(|rule| rule.has_own_field(MESSAGE_KEY)),
@@ -62,6 +65,11 @@ impl<'a> Following<'a> {
     pub(super) fn note(&mut self, secret: &str) {
         if let Some(part) = distinct_part(secret) {
             self.remember(part.as_bytes());
+        }
+        if self.follows_pieces {
+            for piece in access_line_pieces(secret) {
+                self.remember(piece.as_bytes());
+            }
         }
     }
 
@@ -105,6 +113,9 @@ impl<'a> Rewriter<'a, '_, '_> {
             && !self.has_spans()
             && (self.form == RequestForm::Syslog || is_from_shipper(record, log_record::ATTRIBUTES));
         self.following.body_rule = if is_message { self.following.message_rule } else { None };
+        self.following.follows_pieces = self.following.rules.iter().any(|rule| !rule.is_default())
+            && !self.has_spans()
+            && is_access_line(record, log_record::ATTRIBUTES);
         self.following.is_collecting = true;
         let outcome = self.nested(field, |this, record| this.fields(record, form));
         self.following.is_collecting = false;

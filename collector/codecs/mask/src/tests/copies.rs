@@ -60,3 +60,18 @@ fn a_field_of_an_access_log_or_of_zipkin_is_masked_in_its_other_place() {
     check("path", LOGS, &file(r#"[2027-01-05T10:00:00.409Z] "GET /quokka HTTP/1.1" 503 UH 0 19 0 -"#), "503 UH");
     check("error", RequestForm::Zipkin, &zipkin_span("tags", json!({ "error": "no quokka" })), "pay");
 }
+
+#[test]
+fn a_secret_that_a_pattern_finds_in_an_access_line_is_masked_in_the_fields_of_the_line() {
+    let request = file(r#"10.0.0.7 - - [05/Jan/2027:10:00:00 +0000] "GET /members/quokka HTTP/1.1" 200 5"#);
+    let rule = MaskRule::new(&[], &[], &["GET /members/([a-z]+) HTTP"]).unwrap();
+    let masked = mask_request(&request, &MaskJob::new(LOGS, &[&rule], 1 << 16)).unwrap();
+    let masked = String::from_utf8_lossy(&masked.message);
+    assert!(!masked.contains("quokka") && masked.contains("remote_addr"), "{masked:?}");
+}
+
+#[test]
+fn the_fields_of_an_access_line_are_masked_beside_a_status_that_was_sent() {
+    let access = r#"10.0.0.7 - quokka [05/Jan/2027:10:00:00 +0000] "GET /pay HTTP/1.1" 200 5"#;
+    check("remote_user", LOGS, &bulk(&json!({ "message": access, "fromhost": "web", "status": "info" })), "GET /pay");
+}

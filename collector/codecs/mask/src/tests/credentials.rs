@@ -102,7 +102,7 @@ fn private_keys_and_tokens_of_known_formats_are_masked() {
         GOCSPX- pypi-AgE dckr_pat_ AIza otr_ xoxb-1 xapp-1 sk- sk-proj- sk-ant-api03- glsa_ ya29. hvs. hvb. \
         SG.0123456789abcdefghijkl. eyJhbGciOiJIUzI1NiJ9.eyJzdWIiOiIxIn0.";
     for prefix in prefixes.split(' ') {
-        check(&format!("«{prefix}{random}»\nused «{prefix}{random}» twice"));
+        check(&format!("«{prefix}{random}»\nused «{prefix}{random}» twice\nkey%A3%BA«{prefix}{random}»"));
     }
     check(&format!(
         "https://hooks.slack.com/services/«T01/B02/{random}» https://discord.com/api/webhooks/12/«{random}»

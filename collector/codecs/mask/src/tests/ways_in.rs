@@ -2,7 +2,10 @@
 
 use crate::fuzz::RECEIVED;
 use crate::{MaskJob, MaskRule, Preset, RequestForm, mask_request};
+use basics::Timestamp;
 use codecs::log_file::{FileSettings, LogFile, Origin};
+use codecs::normalize::normalize_unmasked;
+use codecs::otlp::records::{RecordLimits, validate};
 use codecs::syslog::{MessageBatch, SenderZone, SenderZones};
 use codecs::translation::RequestBuilder;
 use codecs::{elasticsearch, loki, zipkin};
@@ -100,7 +103,19 @@ fn otlp_body(body: &Value) -> Vec<u8> {
 fn translated(translate: impl FnOnce(&mut RequestBuilder)) -> Vec<u8> {
     let mut out = RequestBuilder::new(RECEIVED);
     translate(&mut out);
-    out.finish()
+    let request = out.finish();
+    let limits = RecordLimits {
+        signal: Telemetry::Logs,
+        records_max: u32::MAX,
+        record_bytes_max: 1 << 20,
+        attributes_max: 128,
+        depth_max: 16,
+        oldest: Timestamp(1),
+        newest: Timestamp(i64::MAX),
+    };
+    // Spans are not normalized.
+    let validation = validate(&request, &limits, RECEIVED).unwrap_or_default();
+    normalize_unmasked(&request, &validation, &limits, RECEIVED).map_or(request, |(normalized, _)| normalized)
 }
 
 pub(super) fn bulk(document: &Value) -> Vec<u8> {

@@ -1,8 +1,8 @@
 //! Files in a format that is drawn from a seed: every event must be one record, with its time and its level.
-//! When an agent sends the same lines, they must get their levels.
+//! When an agent sends the same lines, the pattern that is proposed for them must read their levels.
 
 use super::*;
-use crate::tests::sender_layouts::Collector;
+use crate::tests::level_patterns::levels_by_pattern;
 use crate::tests::translated::stored;
 use chrono::DateTime;
 use model::{Level, Severity, Signal};
@@ -102,15 +102,13 @@ proptest! {
     #![proptest_config(testkit::random_cases::costly_cases(6_400))]
 
     #[test]
-    fn the_lines_of_a_sender_get_their_levels_and_never_a_wrong_one(
+    fn the_pattern_for_the_lines_of_a_sender_reads_their_levels(
         (date, clock, header, names) in (select(DATES), select(CLOCKS), select(HEADERS), select(LEVEL_NAMES)),
         mut events in prop::collection::vec(event(), 40..80),
-        request_lines in 1..50usize,
     ) {
         // Without an `I`, the letters `W` and `E` could be anything.
         events[0].level = 0;
-        let collector = Collector::new();
-        let mut time = collector.now.0 - events.iter().map(|event| (1 + event.pause) * SECOND).sum::<i64>();
+        let mut time = builder().now().0 - events.iter().map(|event| (1 + event.pause) * SECOND).sum::<i64>();
         let mut lines = Vec::new();
         let mut want = Vec::new();
         for event in &events {
@@ -118,16 +116,10 @@ proptest! {
             let in_seoul = DateTime::from_timestamp_nanos(time + 9 * 3_600 * SECOND);
             let shown = in_seoul.format(&format!("{date}{clock}")).to_string();
             let body = header.replace("TIME", &shown).replace("LEVEL", names[event.level]) + event.message;
-            for (index, line) in body.lines().enumerate() {
-                lines.push(line.to_owned());
-                want.push((index == 0).then_some(LEVELS[event.level]));
-            }
+            lines.push(body);
+            want.push(Some(LEVELS[event.level]));
         }
-        let levels: Vec<_> = lines.chunks(request_lines).flat_map(|request| collector.levels("shop", request)).collect();
-        for (index, (level, want)) in levels.iter().zip(&want).enumerate() {
-            let may_be_unknown = index < lines.len() / 2 && level.is_none();
-            prop_assert!(level == want || may_be_unknown, "{level:?} for line {index} in\n{}", lines.join("\n"));
-        }
+        prop_assert_eq!(levels_by_pattern(&lines), Some(want), "{}", lines.join("\n"));
     }
 
     #[test]

@@ -8,13 +8,13 @@ use crate::limits::RECORDS_MAX;
 use crate::otlp::schema::{export_request, resource_records, scope_records};
 use crate::protobuf::Fields;
 use crate::protobuf::text::UncheckedTexts;
+use log_parser::Bounds;
 use model::{DecodedRecords, Signal, SpanColumns, TextColumn};
 
 /// Decodes all records except those whose ordinals are in the sorted list `rejected`.
 ///
 /// Never fails on a request that [`super::validate`] accepted, when `rejected` holds at least what it rejected.
 pub fn decode(signal: Signal, body: &[u8], rejected: &[u32]) -> Result<DecodedRecords, CodecError> {
-    prefetch(body);
     // No space is allocated for rejected records: a request may consist of nothing else.
     let records = count_records(body)?.saturating_sub(rejected.len());
     let mut decoder = Decoder {
@@ -37,7 +37,22 @@ pub fn decode(signal: Signal, body: &[u8], rejected: &[u32]) -> Result<DecodedRe
     };
     crate::proxies::recognise(signal, &mut batch);
     if signal == Signal::Spans {
+        crate::renamed_keys::add_earlier(&mut batch);
         crate::span_marks::mark(&mut batch);
+    }
+    Ok(batch)
+}
+
+/// Like [`decode`], and adds to log records what their lines say. Admission, rules and a replay all get their records here.
+pub fn decode_and_read(
+    signal: Signal,
+    body: &[u8],
+    rejected: &[u32],
+    bounds: &Bounds,
+) -> Result<DecodedRecords, CodecError> {
+    let mut batch = decode(signal, body, rejected)?;
+    if signal == Signal::Logs {
+        log_parser::fill(&mut batch, bounds);
     }
     Ok(batch)
 }
@@ -50,17 +65,6 @@ pub(super) struct Decoder<'a> {
     pub(super) severity_texts: UncheckedTexts,
     pub(super) event_names: UncheckedTexts,
     ordinals: Ordinals<'a>,
-}
-
-/// Reads a request into the processor's cache. Another thread received it, and a walk from field to field would wait for each
-/// record's first bytes in turn.
-fn prefetch(body: &[u8]) {
-    const CACHE_LINE_BYTES: usize = 64;
-    const CACHED_BYTES_MAX: usize = 4 << 20;
-    let (lines, _) = body.as_chunks::<CACHE_LINE_BYTES>();
-    std::hint::black_box(
-        lines.iter().take(CACHED_BYTES_MAX / CACHE_LINE_BYTES).fold(0_u8, |all, [first, ..]| all | first),
-    );
 }
 
 /// Counts the records without looking into them, so that columns are allocated once.

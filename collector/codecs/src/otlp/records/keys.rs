@@ -64,7 +64,7 @@ impl KeyTable {
     }
 
     fn search(&mut self, key: &[u8], keys: &mut Vec<Box<str>>) -> u32 {
-        let key = text::lossy(key);
+        let key = text::escaped(key);
         if let Some(number) = self.numbers.get(&*key) {
             self.recent.resize(KEYS_REMEMBERED, UNKNOWN);
             return *number;

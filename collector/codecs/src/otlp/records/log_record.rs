@@ -3,11 +3,11 @@
 use super::decode::Decoder;
 use super::validate::{RecordFindings, Validator};
 use crate::limits::{EXCEPTIONS_CHARGE_BYTES_MAX, KUBERNETES_CHARGE_BYTES, LINE_STREAM_CHARGE_BYTES};
+use crate::normalize::{access_logs, event_marks, joined};
 use crate::otlp::schema::log_record;
 use crate::otlp::severity;
-use crate::otlp::value::{Scalar, find_scalar, merge_value};
+use crate::otlp::value::{BodyBytes, Scalar, find_scalar, merge_value};
 use crate::protobuf::{Fields, Malformation, text};
-use crate::{event_marks, joined};
 use log_parser::crash;
 use log_parser::limits::{EXCEPTION_KEYS_CHARGE_BYTES, LINE_STREAMS_MAX, SEVERITY_TEXT_CHARGE_BYTES};
 use memchr::memmem::Finder;
@@ -69,17 +69,20 @@ impl<'a> Validator<'a> {
                 log_record::SEVERITY_TEXT | log_record::EVENT_NAME => findings.weight.add_text(field.bytes()?),
                 log_record::BODY => {
                     findings.weight.add_value(field.bytes()?, 1, self.limits.depth_max)?;
-                    match find_scalar(field.bytes()?) {
-                        Ok(Some(Scalar::Str(line))) => {
+                    let body = BodyBytes::new(field.bytes()?);
+                    match body {
+                        BodyBytes::Text(line) => {
                             is_structured |= LineSyntax::new(line) != LineSyntax::Plain;
                             text = line;
                         }
-                        Ok(Some(Scalar::Empty | Scalar::Bool(_) | Scalar::Int(_) | Scalar::Double(_))) | Err(_) => {}
-                        Ok(None) => {
+                        BodyBytes::Nested(value) => {
                             is_structured = true;
-                            findings.may_be_event |= event_marks::is_body_mark(field.bytes()?);
+                            findings.may_be_event |= event_marks::is_body_mark(value);
                         }
+                        BodyBytes::Other => {}
                     }
+                    findings.may_be_access_line =
+                        !self.validation.may_have_access_lines && access_logs::may_be_in(body);
                 }
                 log_record::ATTRIBUTES => self.read_attribute(field.bytes()?, findings)?,
                 log_record::DROPPED_ATTRIBUTES_COUNT => {
@@ -189,7 +192,7 @@ impl<'a> LogRecordFields<'a> {
 
 fn push_body_message(batch: &mut DecodedRecords, message: &[u8]) -> Result<(), Malformation> {
     if let Some(Scalar::Str(text)) = find_scalar(message)? {
-        batch.body.push(&text::lossy(text));
+        batch.body.push(&text::escaped(text));
         batch.body_kind.push(ValueKind::Str);
         return Ok(());
     }

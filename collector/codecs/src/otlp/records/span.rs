@@ -144,7 +144,7 @@ impl<'a> Decoder<'a> {
         let end = span.end_time_unix_nano;
         let batch = &mut self.batch;
         batch.time_unix_nano.push(if start == 0 { end } else { start });
-        batch.body.push(&text::lossy(span.name));
+        batch.body.push(&text::escaped(span.name));
         // An id of another length is dropped, as validation has told the sender.
         batch.trace_id.push(span.trace_id.try_into().unwrap_or_default());
         batch.span_id.push(span.span_id.try_into().unwrap_or_default());

@@ -34,7 +34,7 @@ fn keys_that_are_not_utf_8_are_replaced_and_found_again() {
         table.start_record();
         assert_eq!(table.number(b"k\xff", &mut keys), 0);
     }
-    assert_eq!(&*keys[0], "k\u{fffd}");
+    assert_eq!(&*keys[0], "k%FF");
 }
 
 #[test]

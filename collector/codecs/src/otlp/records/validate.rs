@@ -10,15 +10,16 @@ use super::point::PointKind;
 use super::{RecordLimits, RejectReason, Rejection, Validation};
 use crate::CodecError;
 use crate::limits::{ENVELOPES_MAX, HEAD_BYTES_MAX, KEYS_REMEMBERED, RECORDS_MAX, VALUE_DEPTH_MAX};
+use crate::normalize::event_marks;
 use crate::otlp::schema::{entity_ref, export_request, resource, resource_records, scope, scope_records};
 use crate::otlp::value::Weight;
 use crate::protobuf::{Fields, Malformation};
-use crate::{event_marks, proxies};
+use crate::proxies;
 use basics::Timestamp;
-use model::Telemetry;
 use model::limits::{
     ATTRIBUTE_CHARGE_BYTES, KEY_CHARGE_BYTES, NODE_CHARGE_BYTES, RECORD_CHARGE_BYTES, STREAM_CHARGE_BYTES,
 };
+use model::{Telemetry, conventions};
 
 /// Validates a request, counts its records and estimates their memory.
 ///
@@ -37,7 +38,6 @@ pub fn validate(body: &[u8], limits: &RecordLimits, received: Timestamp) -> Resu
         stream_bytes: 0,
         has_proxy_mark: false,
         request_bytes: body.len(),
-        scratch_bytes_max: 0,
     };
     validator.request(body)?;
     if validator.has_proxy_mark && limits.signal != Telemetry::Metrics {
@@ -58,7 +58,7 @@ pub fn validate(body: &[u8], limits: &RecordLimits, received: Timestamp) -> Resu
 pub(super) struct Validator<'a> {
     pub(super) limits: &'a RecordLimits,
     received: Timestamp,
-    validation: Validation,
+    pub(super) validation: Validation,
     envelopes: u32,
     pub(super) lines: LineCharges,
     /// How many records are broken, and what is wrong with the first.
@@ -71,8 +71,6 @@ pub(super) struct Validator<'a> {
     /// Some records may be those of a proxy, whose streams are copied.
     has_proxy_mark: bool,
     request_bytes: usize,
-    /// The most that one record takes on its way into the columns.
-    scratch_bytes_max: u64,
 }
 
 /// What validation remembers of one record while it walks it.
@@ -102,6 +100,8 @@ pub(super) struct RecordFindings {
     pub(super) may_have_kubernetes: bool,
     /// A log record whose body may be an event of Kubernetes.
     pub(super) may_be_event: bool,
+    /// A log record whose body may have the line of an access log.
+    pub(super) may_be_access_line: bool,
     /// A fault that is specific to its kind of record.
     pub(super) own_fault: Option<RejectReason>,
 }
@@ -121,7 +121,7 @@ impl<'a> Validator<'a> {
         // The records of logs and spans are counted before they are decoded, so their fixed columns never grow.
         let fixed_bytes = if self.limits.signal == Telemetry::Metrics { 0 } else { accepted * RECORD_CHARGE_BYTES };
         // The column of bodies begins at a third of the request.
-        let other_bytes = self.scratch_bytes_max + self.request_bytes as u64 / 3;
+        let other_bytes = validation.scratch_bytes + self.request_bytes as u64 / 3;
         validation.finish(validation.head_bytes.saturating_sub(fixed_bytes), other_bytes);
     }
 
@@ -216,10 +216,11 @@ impl<'a> Validator<'a> {
         }
         // A nested value is built as a tree, and then written into a text that doubles.
         let scratch_bytes = findings.weight.nodes * NODE_CHARGE_BYTES + 3 * findings.weight.text_bytes;
-        self.scratch_bytes_max = self.scratch_bytes_max.max(scratch_bytes);
+        self.validation.scratch_bytes = self.validation.scratch_bytes.max(scratch_bytes);
         self.validation.has_untimed |= findings.time_unix_nano == 0 && findings.other_time_unix_nano == 0;
         self.validation.has_joined_lines |= findings.is_joined;
         self.validation.may_have_events |= findings.may_be_event;
+        self.validation.may_have_access_lines |= findings.may_be_access_line;
         let notes = &mut self.validation.notes;
         notes.unknown_severities += u32::from(findings.unknown_severity);
         notes.invalid_trace_ids += u32::from(!matches!(findings.trace_id_bytes, 0 | 16));
@@ -260,6 +261,12 @@ impl<'a> Validator<'a> {
         let weight = &mut findings.weight;
         let key = weight.add_key_value(message, 1, self.limits.depth_max)?;
         findings.new_key_bytes += self.remember_key(key, weight);
+        if conventions::earlier_key(key).is_some() {
+            findings.added_attributes += 1;
+            findings.new_key_bytes += KEY_CHARGE_BYTES + key.len() as u64;
+            // Its value is copied to the earlier name.
+            weight.add_text(message);
+        }
         // The envelope of a shipper has become attributes.
         findings.may_have_kubernetes |= key.starts_with(b"kubernetes.") && self.lines.may_add_streams();
         Ok(())

@@ -99,3 +99,15 @@ fn more_rules_than_one_pass_holds_all_run() {
     assert_eq!(field(&records[0], "n"), "149");
     assert!(counts.len() == 150 && counts.iter().all(|count| count.matched == 1));
 }
+
+#[test]
+fn among_hundreds_of_rules_for_services_a_record_gets_those_of_its_own() {
+    let rule = |number: usize| {
+        let service = if number % 100 == 70 { "shop".to_owned() } else { format!("other-{number}") };
+        format!("{{ name: r{number}, query: service={service}, steps: [parse: json, set: {{ seen{number}: x }}] }}")
+    };
+    let rules: Vec<String> = (0..200).map(rule).collect();
+    let (records, counts) = run(&rules.join(", "), Signal::Logs, &[line(r#"{"user":"kim"}"#)]);
+    assert_eq!(["user", "seen70", "seen170", "seen71"].map(|key| field(&records[0], key)), ["kim", "x", "x", ""]);
+    assert_eq!(counts.iter().map(|count| count.matched).sum::<u64>(), 2);
+}

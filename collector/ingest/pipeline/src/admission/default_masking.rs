@@ -6,11 +6,10 @@
 //! Start at [`Ingest::find_credentials`].
 
 use crate::admission::Ingest;
+use crate::admission::stages::StagedRequest;
 use crate::error::IngestError;
 use crate::ledger::Protocol;
 use crate::request::Format;
-use basics::Reservation;
-use codecs::otlp::records::Validation;
 use mask::{MaskJob, MaskRule, RequestForm, Suspects, default_scratch_bytes, has_secrets, longest_suspect_bytes};
 
 /// Where a request has credentials.
@@ -22,20 +21,19 @@ pub(crate) struct Credentials {
 
 impl Ingest {
     /// Searches a request with the default preset. `None` if it has nothing to mask.
-    pub(crate) fn find_credentials(
+    pub(super) fn find_credentials(
         &self,
         rules: &[&MaskRule],
-        form: RequestForm,
-        message: &[u8],
-        validation: &Validation,
-        reservation: &mut Reservation,
+        request: &mut StagedRequest,
     ) -> Result<Option<Credentials>, IngestError> {
+        let form = self.request_form(request);
+        let StagedRequest { message, validation, reservation, .. } = request;
         // The bits of the suspects take less than the validation just did.
         let Some(suspects) = Suspects::find(message) else { return Ok(None) };
         let scratch_bytes = default_scratch_bytes(message.len(), longest_suspect_bytes(message, form, &suspects));
         let held = reservation.bytes();
         self.grow(reservation, held + scratch_bytes)?;
-        let left_out = rejected_ordinals(validation);
+        let left_out = validation.rejected_ordinals();
         let job = MaskJob { left_out: &left_out, suspects: Some(&suspects), ..MaskJob::new(form, rules, 0) };
         let has_secrets = has_secrets(message, &job);
         reservation.shrink_to(held);
@@ -43,8 +41,9 @@ impl Ingest {
     }
 
     /// The form in which masking reads a request.
-    pub(crate) fn request_form(&self, format: Format, protocol: Protocol) -> RequestForm {
-        match format {
+    pub(super) fn request_form(&self, request: &StagedRequest) -> RequestForm {
+        let protocol = request.protocol;
+        match request.format {
             Format::Protobuf if protocol == Protocol::Loki => RequestForm::Loki,
             Format::Protobuf if protocol == Protocol::Zipkin => RequestForm::Zipkin,
             Format::Protobuf if protocol == Protocol::Syslog => RequestForm::Syslog,
@@ -52,8 +51,4 @@ impl Ingest {
             Format::RemoteWrite | Format::RemoteWrite2 => RequestForm::RemoteWrite,
         }
     }
-}
-
-pub(crate) fn rejected_ordinals(validation: &Validation) -> Vec<u32> {
-    validation.rejected.iter().map(|rejection| rejection.ordinal).collect()
 }

@@ -5,31 +5,26 @@
 //!   every request;
 //! - rejected and dropped records are left out of the masked request, and the entry only counts them;
 //! - a request that cannot be masked is refused;
-//! - an ingestion rule sees a record as a search does, except that its secrets are not masked yet, and that a level which
-//!   only its sender's earlier lines show is not known yet.
+//! - an ingestion rule sees a record as a search does, except that its secrets are not masked yet.
 //!
 //! Start at [`TenantRules::apply`].
 
 use crate::admission::Ingest;
-use crate::admission::default_masking::{Credentials, rejected_ordinals};
+use crate::admission::default_masking::Credentials;
+use crate::admission::stages::StagedRequest;
 use crate::entry::OmittedRecords;
 use crate::error::IngestError;
-use crate::ledger::{AccountView, Protocol, RuleCounts};
+use crate::ledger::{AccountView, RuleCounts};
 use crate::limits::{MASK_GROWTH_MAX, MASK_SPARE_BYTES, REQUEST_BYTES_MAX};
 use crate::mask_rules::NamedRule;
 use crate::refused_requests::RefusedRequest;
 use crate::request::Format;
-use basics::{Reservation, TenantId, TenantName, Timestamp};
-use bytes::Bytes;
+use basics::{TenantId, TenantName};
 use codecs::CodecError;
-use codecs::deflate::{deflate, deflate_bytes};
-use codecs::inflate::Coding;
 use codecs::otlp::records::{RecordLimits, Validation};
 use filter::QueryGuard;
-use ingest_rules::{ActiveRules, ApplyError, Context, Outcome, Rule};
-use mask::{
-    MaskError, MaskJob, MaskRule, MaskedRequest, RequestForm, Suspects, mask_request, mask_text, scratch_bytes,
-};
+use ingest_rules::{ActiveRules, ApplyError, Context, Outcome, Rule, RuleCount};
+use mask::{MaskError, MaskJob, MaskRule, MaskedRequest, Suspects, mask_request, mask_text, scratch_bytes};
 use model::Telemetry;
 use std::collections::BTreeMap;
 use std::hash::BuildHasher;
@@ -44,17 +39,6 @@ pub(crate) struct TenantRules<'a> {
     rules: Vec<Arc<Rule>>,
     /// What [`TenantRules::if_needed`] has found in the request.
     credentials: Option<Credentials>,
-}
-
-/// A request in protobuf with its validation.
-pub(crate) struct ValidatedRequest {
-    /// The format in which it came.
-    pub(crate) format: Format,
-    pub(crate) coding: Coding,
-    /// The body as it goes into the entry.
-    pub(crate) raw: Vec<Bytes>,
-    pub(crate) message: Bytes,
-    pub(crate) validation: Validation,
 }
 
 /// What the rules did to a request.
@@ -127,23 +111,22 @@ impl Ingest {
 
 impl TenantRules<'_> {
     /// These rules, unless they are only the default preset and the request has no credential.
-    pub(crate) fn if_needed(
-        self,
-        form: RequestForm,
-        message: &[u8],
-        validation: &Validation,
-        reservation: &mut Reservation,
-    ) -> Result<Option<Self>, IngestError> {
+    pub(super) fn if_needed(self, request: &mut StagedRequest) -> Result<Option<Self>, IngestError> {
         if !self.rules.is_empty() || !self.is_default_only() {
             return Ok(Some(self));
         }
-        let credentials = self.ingest.find_credentials(&self.mask_rules(), form, message, validation, reservation)?;
+        let credentials = self.ingest.find_credentials(&self.mask_rules(), request)?;
         Ok(credentials.is_some().then_some(TenantRules { credentials, ..self }))
     }
 
     /// True if the default preset is the only rule of masking.
     fn is_default_only(&self) -> bool {
         matches!(self.masks[..], [mask] if mask.rule.is_default())
+    }
+
+    /// True if the operator has added a rule of masking.
+    pub(super) fn has_own_masks(&self) -> bool {
+        self.masks.iter().any(|mask| !mask.rule.is_default())
     }
 
     fn mask_rules(&self) -> Vec<&MaskRule> {
@@ -159,121 +142,82 @@ impl TenantRules<'_> {
         is_masked.then_some(mask::MARKER)
     }
 
-    /// Replaces a request by its masked form. `reservation` covers the request before, and the masked one with its decoded records
-    /// afterwards.
-    pub(crate) fn apply(
-        mut self,
-        request: ValidatedRequest,
-        protocol: Protocol,
-        received_at: Timestamp,
-        reservation: &mut Reservation,
-    ) -> Result<(ValidatedRequest, MaskOutcome), IngestError> {
-        let ValidatedRequest { format, mut coding, raw, mut message, mut validation } = request;
+    /// Runs the ingestion rules, and then masks the request.
+    pub(super) fn apply(mut self, request: &mut StagedRequest) -> Result<MaskOutcome, IngestError> {
         let mut rejected = BTreeMap::new();
-        for rejection in &validation.rejected {
+        for rejection in &request.validation.rejected {
             *rejected.entry(rejection.reason).or_default() += 1;
         }
         // A time that a rule reads from a line does not show that an equal request is a retry.
-        let has_untimed = validation.has_untimed;
-        let Outcome { changed, counts } = self.run_ingestion_rules(&message, &validation, received_at, reservation)?;
+        let has_untimed = request.validation.has_untimed;
+        let counts = self.run_ingestion_rules(request)?;
         let dropped = u32::try_from(counts.iter().map(|count| count.dropped).sum::<u64>())
             .expect("they are records of a request");
         let ingestion =
             self.rules.iter().map(|rule| rule.name.clone()).zip(counts).filter(|(_, count)| count.matched > 0);
         let counts = RuleCounts { masked: BTreeMap::new(), ingestion: ingestion.collect() };
         let mut outcome = MaskOutcome { left_out: OmittedRecords { rejected, dropped }, counts };
-        let form = self.ingest.request_form(format, protocol);
         if self.is_default_only() && self.credentials.is_none() {
-            let (message, validation) = match &changed {
-                Some((changed, validation)) => (changed.as_slice(), validation),
-                None => (&*message, &validation),
-            };
-            let credentials =
-                self.ingest.find_credentials(&self.mask_rules(), form, message, validation, reservation)?;
+            self.credentials = self.ingest.find_credentials(&self.mask_rules(), request)?;
             // Without ingestion rules, only masking leaves out the rejected records that `outcome` counts.
-            if credentials.is_none() && (!self.rules.is_empty() || validation.rejected.is_empty()) {
+            if self.credentials.is_none() && request.validation.rejected.is_empty() {
                 self.masks.clear();
             }
-            self.credentials = credentials;
         }
-        if changed.is_none() && self.masks.is_empty() && format == Format::Protobuf {
-            self.ingest.grow(reservation, reservation.bytes() + validation.decoding_bytes)?;
-            return Ok((ValidatedRequest { format, coding, raw, message, validation }, outcome));
+        if !self.masks.is_empty() || request.format != Format::Protobuf {
+            request.discard_body();
         }
-        drop(raw);
-        if let Some((mut changed, changed_validation)) = changed {
-            changed.shrink_to_fit();
-            message = Bytes::from(changed);
-            validation = changed_validation;
-            reservation.shrink_to(message.len() as u64);
-        }
-        let format = if format.is_remote_write() { Format::RemoteWrite } else { Format::Protobuf };
         if !self.masks.is_empty() {
-            let ordinals = rejected_ordinals(&validation);
-            let MaskedRequest { message: mut masked, counts } =
-                self.rewrite(form, &message, &ordinals, received_at, reservation)?;
+            let counts = self.mask(request)?;
             for (mask, count) in self.masks.iter().zip(counts).filter(|(_, count)| *count > 0) {
                 *outcome.counts.masked.entry(mask.name.clone()).or_default() += count;
             }
-            drop(message);
-            masked.shrink_to_fit();
-            message = Bytes::from(masked);
-            reservation.shrink_to(message.len() as u64);
-
-            // The verdict is that on the request as it came, although markers may make a record longer.
-            let limits =
-                RecordLimits { record_bytes_max: u64::MAX, ..crate::decoding::replay_limits(self.ingest.signal()) };
-            let kept = validation.received as usize - ordinals.len();
-            validation = self.ingest.validate(format, &message, &limits, received_at, reservation)?;
-            assert_eq!(validation.received as usize, kept, "masking keeps each other record");
         }
-        validation.has_untimed |= has_untimed && !self.rules.is_empty();
-        // Compressing again takes longer than the masking did. It pays only if the entry leaves this machine.
-        if self.credentials.is_some() && format == Format::Protobuf && !self.ingest.log().has_remote_readers() {
-            coding = Coding::Identity;
-        }
-        let raw = vec![self.compress(coding, &message, reservation)?];
-        self.ingest.grow(reservation, reservation.bytes() + validation.decoding_bytes)?;
-        Ok((ValidatedRequest { format, coding, raw, message, validation }, outcome))
+        request.validation.has_untimed |= has_untimed && !self.rules.is_empty();
+        Ok(outcome)
     }
 
-    /// Afterwards `reservation` also covers the changed request.
-    fn run_ingestion_rules(
-        &self,
-        message: &[u8],
-        validation: &Validation,
-        received: Timestamp,
-        reservation: &mut Reservation,
-    ) -> Result<Outcome, IngestError> {
+    /// Returns what each rule did.
+    fn run_ingestion_rules(&self, request: &mut StagedRequest) -> Result<Vec<RuleCount>, IngestError> {
+        if self.rules.is_empty() {
+            return Ok(Vec::new());
+        }
         // Following secrets through the steps takes time and memory. The default finds none unless there is a suspect before or after.
-        if self.is_default_only() && !self.rules.is_empty() && Suspects::find(message).is_none() {
-            let held = reservation.bytes();
-            let outcome = self.run_steps(&[], message, validation, received, reservation)?;
+        let mut without_masks = None;
+        if self.is_default_only() && Suspects::find(&request.message).is_none() {
+            let held = request.reservation.bytes();
+            let outcome = self.run_steps(&[], request)?;
             if outcome.changed.as_ref().is_none_or(|(changed, _)| Suspects::find(changed).is_none()) {
-                return Ok(outcome);
+                without_masks = Some(outcome);
+            } else {
+                drop(outcome);
+                request.reservation.shrink_to(held);
             }
-            drop(outcome);
-            reservation.shrink_to(held);
         }
-        self.run_steps(&self.mask_rules(), message, validation, received, reservation)
+        let Outcome { changed, records, counts } = match without_masks {
+            Some(outcome) => outcome,
+            None => self.run_steps(&self.mask_rules(), request)?,
+        };
+        if let Some((changed, validation)) = changed {
+            let records_bytes = if records.is_some() { validation.head_bytes } else { 0 };
+            let of_records = request.reservation.split_off(records_bytes);
+            request.replace(changed, validation);
+            request.reservation.absorb(of_records);
+        }
+        request.records = records;
+        Ok(counts)
     }
 
-    fn run_steps(
-        &self,
-        masks: &[&MaskRule],
-        message: &[u8],
-        validation: &Validation,
-        received: Timestamp,
-        reservation: &mut Reservation,
-    ) -> Result<Outcome, IngestError> {
-        let Some(first) = self.rules.first() else { return Ok(Outcome { changed: None, counts: Vec::new() }) };
+    /// Afterwards the reservation also covers the outcome.
+    fn run_steps(&self, masks: &[&MaskRule], request: &mut StagedRequest) -> Result<Outcome, IngestError> {
+        let StagedRequest { message, validation, received_at, reservation, .. } = request;
         let budget = self.ingest.budget();
         let held = reservation.bytes();
         let mut refusal = IngestError::Memory { limit_bytes: budget.limit_bytes() };
         let mut context = Context {
-            signal: first.signal,
-            received,
-            oldest: self.ingest.limits(self.tenant, received).oldest,
+            signal: self.rules[0].signal,
+            received: *received_at,
+            oldest: self.ingest.limits(self.tenant, *received_at).oldest,
             bytes_max: usize::try_from(REQUEST_BYTES_MAX).expect("requests fit in memory"),
             masks,
             guard: &QueryGuard::new(self.ingest.log().clock.clone(), Duration::MAX, Arc::default(), budget.clone()),
@@ -288,30 +232,40 @@ impl TenantRules<'_> {
                 ApplyError::TooLarge => IngestError::TooLargeMasked { limit_bytes: REQUEST_BYTES_MAX },
                 ApplyError::Codec(error) => error.into(),
             })?;
-        reservation.shrink_to(held + outcome.changed.as_ref().map_or(0, |(changed, _)| changed.capacity() as u64));
+        let (changed_bytes, validation) = match &outcome.changed {
+            Some((changed, validation)) => (changed.capacity() as u64, validation),
+            None => (0, &*validation),
+        };
+        let records_bytes = if outcome.records.is_some() { validation.head_bytes } else { 0 };
+        reservation.shrink_to(held + changed_bytes + records_bytes);
         Ok(outcome)
     }
 
-    /// The body of the entry. `reservation` covers the message before, and the body too afterwards.
-    fn compress(&self, coding: Coding, message: &Bytes, reservation: &mut Reservation) -> Result<Bytes, IngestError> {
-        let held = reservation.bytes();
-        if coding != Coding::Identity {
-            self.ingest.grow(reservation, held + deflate_bytes(message.len()))?;
+    /// Returns the number of secrets that each rule has found.
+    fn mask(&self, request: &mut StagedRequest) -> Result<Vec<u64>, IngestError> {
+        let held = request.reservation.bytes();
+        let MaskedRequest { message, counts } = self.rewrite(request)?;
+        if message == request.message {
+            request.reservation.shrink_to(held);
+            return Ok(counts);
         }
-        let packed = deflate(coding, message).map(Bytes::from);
-        reservation.shrink_to(held + packed.as_ref().map_or(0, |packed| packed.len() as u64));
-        Ok(packed.unwrap_or_else(|| message.clone()))
+        let kept = request.validation.received as usize - request.validation.rejected.len();
+        request.replace(message, Validation::default());
+        // The verdict is that on the request as it came, although markers may make a record longer.
+        let limits =
+            RecordLimits { record_bytes_max: u64::MAX, ..crate::decoding::replay_limits(self.ingest.signal()) };
+        let StagedRequest { format, message, received_at, reservation, .. } = request;
+        request.validation = self.ingest.validate(*format, message, &limits, *received_at, reservation)?;
+        assert_eq!(request.validation.received as usize, kept, "masking keeps each other record");
+        Ok(counts)
     }
 
     /// Reserves a little more than the request for the output, and tries again with twice as much while that is too little.
-    fn rewrite(
-        &self,
-        form: RequestForm,
-        message: &[u8],
-        left_out: &[u32],
-        received: Timestamp,
-        reservation: &mut Reservation,
-    ) -> Result<MaskedRequest, IngestError> {
+    fn rewrite(&self, request: &mut StagedRequest) -> Result<MaskedRequest, IngestError> {
+        let form = self.ingest.request_form(request);
+        let left_out = &request.validation.rejected_ordinals();
+        let received = request.received_at;
+        let StagedRequest { message, reservation, .. } = request;
         let rules = self.mask_rules();
         let settings = self.ingest.settings.mask.as_ref().expect("the masks are taken from them");
         let tagger = |secret: &[u8]| settings.tag_key.hash_one((self.tenant.0, secret));

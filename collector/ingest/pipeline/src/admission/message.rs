@@ -30,7 +30,7 @@ pub(super) fn message_for_sender(signal: Telemetry, validation: &Validation, mor
 /// Warnings for the sender about records that are accepted anyway.
 fn remarks(notes: &ValidationNotes) -> Vec<String> {
     let counted = [
-        (notes.replaced_texts, "strings with invalid UTF-8 (replaced by U+FFFD)"),
+        (notes.replaced_texts, "strings with invalid UTF-8 (stored with escapes such as %FF)"),
         (notes.string_indexes, "string indexes outside of profiles (ignored)"),
         (
             notes.unknown_severities,

@@ -1,3 +1,4 @@
+use super::message::message_for_sender;
 use super::*;
 use crate::ledger::RefuseReason;
 use crate::limits::MESSAGE_BYTES_MAX;

@@ -1,21 +1,21 @@
 //! Reads the acknowledged records of one signal from the write-ahead log, for a store outside this process.
 //!
 //! Always true:
-//! - it yields the records and sequences that the embedded store would hold. Only a level that is learned from earlier
-//!   lines can differ between two readings;
+//! - it yields the records and sequences that the embedded store would hold;
 //! - unlike a forwarding destination, it keeps all the log that it has not released, so a full log refuses senders.
 //!
 //! Start at [`RecordReader::read`].
 
 use super::unpack::{decompress_request, pending_request, unpack_message};
-use super::{DecodeError, decode_new_records, new_records};
+use super::{new_records, take_new_records};
 use crate::admission::Ingest;
+use crate::decoding::DecodeError;
 use crate::entry::IngestEntry;
 use crate::error::IngestError;
 use crate::limits::{RECORD_READER_STEP_BYTES, RECORD_READER_STEP_ENTRIES};
 use crate::log_reader::LogReader;
+use crate::record_copies::RecordCopies;
 use crate::retries::RequestKey;
-use crate::span_copies::SpanCopies;
 use basics::Reservation;
 use bytes::Bytes;
 use model::Signal;
@@ -33,7 +33,7 @@ pub struct RecordReader {
     reader: LogReader,
     /// Entries that were read and are not decoded yet, each with its position.
     entries: VecDeque<(u64, Bytes)>,
-    copies: Option<Mutex<SpanCopies>>,
+    copies: Mutex<RecordCopies>,
     released: Option<u64>,
 }
 
@@ -49,10 +49,15 @@ pub struct ReadRequest {
 impl RecordReader {
     /// A reader that begins at `position`. `ingest` is the admission of `signal`.
     pub fn new(ingest: Arc<Ingest>, signal: Signal, position: u64) -> RecordReader {
+        let mut copies = RecordCopies::new(ingest.budget().limit_bytes());
+        // The store writer saves them, and removes those that are stale.
+        if let Some(mut files) = ingest.log().copies_files(signal) {
+            files.load(&mut copies, position, u64::MAX);
+        }
         RecordReader {
             reader: LogReader::new(ingest.log().clone(), signal.into(), position),
             entries: VecDeque::new(),
-            copies: (signal == Signal::Spans).then(|| Mutex::new(SpanCopies::new(ingest.budget().limit_bytes()))),
+            copies: Mutex::new(copies),
             released: None,
             signal,
             ingest,
@@ -141,7 +146,7 @@ impl RecordReader {
         };
         let mut pending = pending_request(&header, signal, position, message);
         pending.reservation = Some(memory);
-        let batch = decode_new_records(&self.ingest, self.signal, &mut pending, self.copies.as_ref());
+        let batch = take_new_records(&self.ingest, self.signal, &mut pending, &self.copies);
         Ok(batch.ok().map(|batch| ReadRequest { records: new_records(pending, batch), hash }))
     }
 }

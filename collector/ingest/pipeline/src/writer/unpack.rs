@@ -3,8 +3,7 @@
 //! Each function asks its caller for memory before it allocates. The outer error is the caller's refusal; the inner one says
 //! that the entry cannot be decoded.
 
-use super::DecodeError;
-use crate::decoding::{json_growth_bytes, replay_limits};
+use crate::decoding::{DecodeError, json_growth_bytes, replay_limits};
 use crate::entry::{IngestEntry, SeriesNote};
 use crate::limits::REQUEST_BYTES_MAX;
 use crate::request::Format;
@@ -100,6 +99,7 @@ pub(super) fn pending_request(
         received_at: header.received_at,
         is_remote_write: header.format.is_remote_write(),
         message,
+        decoded: None,
         rejected: header.rejections.iter().map(|rejection| rejection.ordinal).collect(),
         records: header.records(),
         head_bytes: header.head_bytes,

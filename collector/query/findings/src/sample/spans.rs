@@ -7,6 +7,7 @@ use crate::context::FindingsContext;
 use engine::{AttributeColumn, Batch, RestColumn};
 use executor::scanning::{Accumulator, ENTRY_BYTES, HeldMemory, Matches, ParallelAccumulator, Stop, scan_all};
 use executor::{QueryError, QueryGuard};
+use model::conventions::{GRPC_STATUS, HTTP_STATUS, INSTANCE};
 use model::{AddedAttribute, Filter, SpanKind, Stream, Value};
 use record_store::traffic::{ClassColumns, Classifier, Detail, Names, linked_keys, pairing_key};
 use std::collections::{BTreeMap, HashMap};
@@ -15,13 +16,11 @@ use std::collections::{BTreeMap, HashMap};
 pub(super) const SPAN_BYTES: u64 = 3 * size_of::<SampledSpan>() as u64;
 
 /// The attributes with the status of a response: those of HTTP, and last that of gRPC.
-pub(crate) const STATUS_KEYS: [&str; 3] = ["http.response.status_code", "http.status_code", "rpc.grpc.status_code"];
+pub(crate) const STATUS_KEYS: [&str; 3] = [HTTP_STATUS[0], HTTP_STATUS[1], GRPC_STATUS[1]];
 /// The codes of gRPC that blame the request.
 const GRPC_CLIENT_ERRORS: [u16; 7] = [3, 5, 6, 7, 8, 9, 16];
 /// An attribute that a consumer has when its message was delayed on purpose.
 const SCHEDULED_KEYS: [&str; 1] = ["celery.eta"];
-/// The attributes that identify an instance; the first that a resource has counts.
-const INSTANCE_KEYS: [&str; 3] = ["k8s.pod.name", "service.instance.id", "host.name"];
 /// The memory of a cause in a reader and in the sample, with the longest name.
 const CAUSE_BYTES: u64 = 1_024;
 
@@ -110,7 +109,7 @@ impl Causes {
 
 /// Adds the instance of a stream to `all`, and returns its key.
 fn instance_key(all: &mut HashMap<u64, Instance>, stream: &Stream) -> u64 {
-    let named = INSTANCE_KEYS.into_iter().filter_map(|field| Some((field, text_of(&stream.resource, field)?)));
+    let named = INSTANCE.into_iter().filter_map(|field| Some((field, text_of(&stream.resource, field)?)));
     let Some((field, name)) = named.clone().next() else { return 0 };
     let key = shape_key(name);
     all.entry(key).or_insert_with(|| Instance { field, names: named.map(|(_, name)| name.into()).collect() });

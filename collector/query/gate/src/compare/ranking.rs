@@ -10,6 +10,7 @@ use super::table::{Column, Table};
 use super::{Comparison, Difference, Explanation, Relation, Side, Sides, count_sides};
 use crate::limits::{EVIDENCE_MIN, VALUES_PER_FIELD_MAX};
 use insights::query_text::for_shape;
+use model::conventions::{GRPC_STATUS, HTTP_STATUS};
 use model::{Amount, Field, Filter, Literal, RecordField, TextTarget};
 use std::collections::{BTreeMap, HashSet};
 use text_index::PLACEHOLDER;
@@ -23,10 +24,11 @@ const RARE_RATIO: f64 = 5.0;
 /// A field with more different numbers than this is a quantity, and is also divided at a bound.
 const CODES_MAX: usize = 8;
 /// Fields that only say in other words that something failed.
-const SAYS_FAILED: [&str; 9] = [
-    "http.response.status_code",
-    "http.status_code",
-    "rpc.grpc.status_code",
+const SAYS_FAILED: [&str; 10] = [
+    HTTP_STATUS[0],
+    HTTP_STATUS[1],
+    GRPC_STATUS[0],
+    GRPC_STATUS[1],
     "otel.status_code",
     "otel.status_description",
     "status_message",

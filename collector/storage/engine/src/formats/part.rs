@@ -54,6 +54,7 @@ mod text_pages;
 pub(crate) mod thrift;
 mod words;
 mod write;
+mod writer;
 
 pub use bytes_read::BytesRead;
 pub(crate) use checksums::repair_chunk_checksums;

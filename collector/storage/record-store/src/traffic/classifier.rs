@@ -7,6 +7,7 @@ use crate::columns::{AddedColumn, RecordColumns, SpanView};
 use arrow_array::StringArray;
 use basics::TextHash;
 use engine::{AttributeColumn, Batch, RestColumn, TableWriter};
+use model::conventions::HTTP_STATUS;
 use model::{AddedAttribute, PEER_KEYS, PROXY_KEYS, Peer, ProxyRole, SpanKind, SpanStatus, Stream, Value, ValueKind};
 use std::borrow::Cow;
 use std::collections::{HashMap, HashSet};
@@ -212,14 +213,11 @@ fn is_frequent(known: &mut HashSet<Box<str>, TextHash>, name: &str, bytes: &mut 
 struct ClassAttributes<'a> {
     /// Each with the number of its key.
     typed: Vec<(usize, AttributeColumn<'a>)>,
-    /// The columns of [`STATUS_KEYS`].
+    /// The columns of [`HTTP_STATUS`].
     statuses: Vec<AttributeColumn<'a>>,
     rest: RestColumn<'a>,
     uncounted: AddedColumn<'a>,
 }
-
-/// The attributes with the status of an HTTP response.
-const STATUS_KEYS: [&str; 2] = ["http.response.status_code", "http.status_code"];
 
 fn keys() -> impl Iterator<Item = &'static str> {
     PEER_KEYS.into_iter().chain(PROXY_KEYS)
@@ -227,7 +225,7 @@ fn keys() -> impl Iterator<Item = &'static str> {
 
 impl<'a> ClassAttributes<'a> {
     fn new(batch: &'a Batch, spans: SpanView<'a>) -> ClassAttributes<'a> {
-        let statuses = STATUS_KEYS.into_iter().flat_map(|key| batch.attribute_columns(key)).collect();
+        let statuses = HTTP_STATUS.into_iter().flat_map(|key| batch.attribute_columns(key)).collect();
         let typed = keys()
             .enumerate()
             .flat_map(|(number, key)| batch.attribute_columns(key).map(move |column| (number, column)))
@@ -238,7 +236,7 @@ impl<'a> ClassAttributes<'a> {
 
     fn is_not_found(&self, row: usize) -> bool {
         let typed = self.statuses.iter().filter(|column| column.is_present(row)).map(|column| column.value(row));
-        let entries = self.rest.entries(row).filter(|entry| STATUS_KEYS.contains(&self.rest.key(*entry)));
+        let entries = self.rest.entries(row).filter(|entry| HTTP_STATUS.contains(&self.rest.key(*entry)));
         let mut statuses = typed.chain(entries.map(|entry| self.rest.value(entry)));
         statuses.any(|status| status == Value::Int(404) || status == Value::Str("404".into()))
     }

@@ -2,6 +2,7 @@
 
 use infrastructure::{Details, Target};
 use insights::query_text::{equals, for_service, one_of};
+use model::conventions::{NAMESPACE, NODE, POD};
 use std::collections::BTreeSet;
 
 /// Selects the events of Kubernetes among log records.
@@ -16,19 +17,21 @@ pub(super) struct Searches {
 pub(super) fn for_target(target: Target<'_>, details: &Details) -> Searches {
     let workload = details.workload.as_ref();
     let namespace = workload.map(|workload| &*workload.id.namespace).filter(|namespace| !namespace.is_empty());
-    // An SDK may state no namespace. An event always does.
-    let in_namespace =
-        namespace.map_or_else(String::new, |namespace| format!(" {}", equals("k8s.namespace.name", namespace)));
-    let near_namespace =
-        namespace.map_or_else(String::new, |_| format!(" (NOT k8s.namespace.name:* OR{in_namespace})"));
+    // An SDK may state no namespace. An event always does, and has the names of OpenTelemetry.
+    let in_namespace = namespace.map_or_else(String::new, |namespace| format!(" {}", equals(NAMESPACE[0], namespace)));
+    let near_namespace = namespace.map_or_else(String::new, |_| format!(" (NOT {}:* OR{in_namespace})", NAMESPACE[0]));
     let (events, records) = match target {
         Target::Host { name, .. } => {
-            let node = equals("k8s.node.name", name);
-            (node.clone(), format!("({node} OR {})", equals("host.name", name)))
+            let ways: Vec<String> = NODE.into_iter().chain(["host.name"]).map(|key| equals(key, name)).collect();
+            (equals(NODE[0], name), format!("({})", ways.join(" OR ")))
         }
         Target::Pod { name, .. } => {
-            let pod = equals("k8s.pod.name", name);
-            (format!("{pod}{in_namespace}"), format!("({pod} OR {}){near_namespace}", equals("host.name", name)))
+            let pod = equals(POD[0], name);
+            let stated = format!("({pod} OR {}){near_namespace}", equals("host.name", name));
+            // By itself, a field `namespace` may be the application's own.
+            let labels = [Some(equals(POD[1], name)), namespace.map(|namespace| equals(NAMESPACE[1], namespace))];
+            let labelled: Vec<String> = labels.into_iter().flatten().collect();
+            (format!("{pod}{in_namespace}"), format!("(({stated}) OR ({}))", labelled.join(" ")))
         }
         Target::Workload { name, .. } | Target::Service(name) => {
             let service = workload.and_then(|workload| workload.service.as_deref()).unwrap_or(name);

@@ -126,6 +126,9 @@ async fn by_post(
             let mut response = executor::matching(&snapshot, &request, guard)?;
             if !dry_run {
                 deletion.check(&response, &lacks)?;
+                if response.matched > 0 {
+                    shared.ingest.log().note_delete(deletion.signal);
+                }
                 deletion.hide(&store, tenant, &snapshot, &mut response)?;
                 if response.matched > 0 {
                     deletion.say_done(&response, &lacks);

@@ -1,14 +1,16 @@
 //! Advice from counts of log records and spans. Each check is a query in the search language.
 
-use crate::limits::{ADVICE_RECORDS_LEAST, ADVICE_TIME};
+use super::level_rule::{self, LevelSample};
+use crate::limits::{ADVICE_RECORDS_LEAST, ADVICE_TIME, LEVEL_SAMPLE_RECORDS, LEVEL_SERVICES_MAX};
 use api_core::advice::{LOG_REMEDIES, advice_for};
 use api_core::limits::{ADVICE_SERVICES_MAX, ROWS_MAX, SINCE_DEFAULT};
 use api_core::query::QueryContext;
 use api_types::ingestion::{Advice, Problem};
-use executor::{Cell, CutShort, PipelineRequest, PipelineRows, QueryGuard};
+use executor::{Cell, CutShort, PipelineRequest, PipelineRows, QueryGuard, SampleRequest};
 use model::{Field, Filter, RecordField, Signal, TimeRange, Value};
 use names::filter_field;
 use service::ApiError;
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 /// Counts by service, where the empty name stands for none.
@@ -36,6 +38,7 @@ pub(super) fn all(ctx: &QueryContext<'_>, range: TimeRange) -> Result<(Vec<Advic
     checker.check_routes()?;
     checker.check_statuses()?;
     checker.check_samplers()?;
+    checker.check_unread_levels()?;
     Ok((checker.advice, checker.cut_short))
 }
 
@@ -90,6 +93,37 @@ impl<'a> Checker<'a> {
         self.note(Problem::NoLevel, without);
         let failed = self.count(Signal::Logs, "DownstreamStatus>=500 level=info")?.unwrap_or_default();
         self.note(Problem::FailuresAsInfo, failed);
+        Ok(())
+    }
+
+    /// Its advice replaces that of [`Problem::NoLevel`], since it has the better remedy.
+    fn check_unread_levels(&mut self) -> Result<(), ApiError> {
+        let mut services = Vec::from_iter(self.count(Signal::Logs, "NOT level:*")?.unwrap_or_default());
+        services.retain(|(service, count)| !service.is_empty() && *count >= ADVICE_RECORDS_LEAST);
+        services.sort_by_key(|(_, count)| Reverse(*count));
+        let state = self.ctx.state.about(Signal::Logs);
+        let present = state.present(None)?;
+        let snapshot = state.store.snapshot_for(self.ctx.tenant);
+        let mut found = Vec::new();
+        for (service, count) in services.iter().take(LEVEL_SERVICES_MAX) {
+            let filter = search_lang::parse(&level_rule::query(service), present)
+                .map_err(|error| api_core::params::syntax_error(&error))?;
+            let request = SampleRequest { filter: &filter, range: self.range, records_max: LEVEL_SAMPLE_RECORDS };
+            let mut sample = LevelSample::default();
+            let result = executor::sample(&snapshot, request, self.guard, &mut |record, _| {
+                sample.add(record);
+                Ok(())
+            })?;
+            self.cut_short = self.cut_short.or(result.cut_short);
+            if let Some(rule) = sample.rule(service, present.now) {
+                self.advice.retain(|advice| advice.problem != Problem::NoLevel || advice.service != *service);
+                found.push(advice_for(Problem::UnreadLevel, service, *count, &rule));
+            }
+            if result.cut_short.is_some() || found.len() == ADVICE_SERVICES_MAX {
+                break;
+            }
+        }
+        self.advice.extend(found);
         Ok(())
     }
 

@@ -2,6 +2,7 @@ use super::*;
 use crate::retries::RequestKey;
 use crate::tests::{Reply, Setup, Shop, TENANT, bad_record, encoded, record};
 use crate::{IngestRequest, IngestSettings, MaskSettings};
+use codecs::inflate::Coding;
 use ingest_rules::parse_rules;
 use mask::Preset;
 use opentelemetry_proto::tonic::logs::v1::LogRecord;

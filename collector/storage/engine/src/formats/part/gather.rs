@@ -7,10 +7,11 @@ use crate::formats::part::group_facts::GroupFacts;
 use crate::formats::part::pack::varied::are_varied;
 use crate::formats::part::schema::DICTIONARY_BYTES;
 use crate::formats::part::stream_numbers::StreamNumbers;
-use crate::formats::part::words::UNSHAPED;
+use crate::formats::part::words::{GroupRows, UNSHAPED};
 use crate::formats::part::write::RowAt;
 use crate::formats::select::{Position, interleave};
 use crate::formats::text_numbers::TextNumbers;
+use crate::formats::workers::Workers;
 use arrow_array::builder::StringBuilder;
 use arrow_array::types::Int32Type;
 use arrow_array::{
@@ -32,12 +33,12 @@ pub(crate) struct Group {
     pub(crate) facts: GroupFacts,
 }
 
-/// Gathers row groups. A batch's attributes are converted to the part's columns once, and kept as long as each row
-/// group has some of its records.
+/// Gathers row groups. A batch's attributes are converted to the part's columns once, and kept as long as each call
+/// has some of its records.
 pub(crate) struct Gatherer<'a> {
     layout: &'a Layout,
     /// By the batch's address. Holding the batch keeps its address from being reused.
-    conformed: HashMap<*const Batch, (Arc<Batch>, ConformedAttributes)>,
+    conformed: HashMap<usize, (Arc<Batch>, ConformedAttributes)>,
 }
 
 impl<'a> Gatherer<'a> {
@@ -45,26 +46,43 @@ impl<'a> Gatherer<'a> {
         Gatherer { layout, conformed: HashMap::new() }
     }
 
-    /// The row group of these records of some batches, in this order. `shapes` has their final numbers.
+    /// Builds a row group of each list of records, in its order. The shapes must have their final numbers.
     pub(crate) fn gather(
         &mut self,
         batches: &[Arc<Batch>],
         typed: &[TypedKey],
-        rows: &[RowAt],
-        streams: &mut StreamNumbers,
-        shapes: Vec<u32>,
+        groups: &[GroupRows],
+        streams: &StreamNumbers,
+        workers: Workers,
+    ) -> Vec<Group> {
+        let mut is_used = vec![false; batches.len()];
+        for at in groups.iter().flat_map(|group| &group.rows) {
+            is_used[at.batch()] = true;
+        }
+        let mut before = std::mem::take(&mut self.conformed);
+        let mut new = Vec::new();
+        for (batch, _) in batches.iter().zip(is_used).filter(|(_, is_used)| *is_used) {
+            match before.remove_entry(&address(batch)) {
+                Some(known) => self.conformed.extend([known]),
+                None => new.push(batch),
+            }
+        }
+        drop(before);
+        self.conformed.extend(workers.map(new, |batch| (address(batch), (batch.clone(), conform(batch, typed)))));
+        workers.map(groups.iter().collect(), |group| self.gather_group(batches, typed, group, streams))
+    }
+
+    fn gather_group(
+        &self,
+        batches: &[Arc<Batch>],
+        typed: &[TypedKey],
+        GroupRows { rows, words }: &GroupRows,
+        streams: &StreamNumbers,
     ) -> Group {
         let used = UsedBatches::new(batches.len(), rows);
         let batches: Vec<&Arc<Batch>> = used.batches.iter().map(|batch| &batches[*batch]).collect();
-        let mut before = std::mem::take(&mut self.conformed);
-        for batch in &batches {
-            let known = before.remove(&Arc::as_ptr(batch));
-            self.conformed
-                .insert(Arc::as_ptr(batch), known.unwrap_or_else(|| ((*batch).clone(), conform(batch, typed))));
-        }
-        drop(before);
         let conformed: Vec<&ConformedAttributes> =
-            batches.iter().map(|batch| &self.conformed[&Arc::as_ptr(batch)].1).collect();
+            batches.iter().map(|batch| &self.conformed[&address(batch)].1).collect();
         let time = used.values(|batch| batches[batch].times());
         let sequence = used.values(|batch| batches[batch].sequences());
         let stream = stream_numbers(&batches, &used, streams);
@@ -96,7 +114,7 @@ impl<'a> Gatherer<'a> {
         columns.extend(described);
         columns.extend(own_columns);
         if self.layout.message().is_some() {
-            let shapes = shapes.into_iter().map(|shape| Some(shape).filter(|shape| *shape != UNSHAPED));
+            let shapes = words.shapes.iter().map(|shape| Some(*shape).filter(|shape| *shape != UNSHAPED));
             columns.push(Arc::new(UInt32Array::from_iter(shapes)));
         }
         let orders: Vec<&dyn Array> = conformed.iter().map(|conformed| &*conformed.order).collect();
@@ -137,8 +155,12 @@ impl<'a> Gatherer<'a> {
 
     /// Drops the converted attributes of all batches but these.
     pub(crate) fn keep_only(&mut self, batches: &[Arc<Batch>]) {
-        self.conformed.retain(|address, _| batches.iter().any(|batch| Arc::as_ptr(batch) == *address));
+        self.conformed.retain(|known, _| batches.iter().any(|batch| address(batch) == *known));
     }
+}
+
+fn address(batch: &Arc<Batch>) -> usize {
+    Arc::as_ptr(batch).addr()
 }
 
 /// The first column after those that describe the stream.
@@ -318,10 +340,10 @@ impl<'c> DistinctStrings<'c> {
     }
 }
 
-fn stream_numbers(batches: &[&Arc<Batch>], used: &UsedBatches, streams: &mut StreamNumbers) -> Vec<u32> {
+fn stream_numbers(batches: &[&Arc<Batch>], used: &UsedBatches, streams: &StreamNumbers) -> Vec<u32> {
     let mut numbers = vec![0; used.positions.len()];
     for (batch, moves) in batches.iter().zip(&used.moves) {
-        let map: Vec<u32> = batch.streams().iter().map(|stream| streams.number(stream)).collect();
+        let map: Vec<u32> = batch.streams().iter().map(|stream| streams.known_number(stream)).collect();
         let indexes = batch.stream_indexes();
         for at in moves {
             numbers[at.to as usize] = map[indexes[at.from as usize] as usize];

@@ -33,8 +33,10 @@ use crate::formats::part::splice::{SplicedGroup, spliced};
 use crate::formats::part::stream_numbers::StreamNumbers;
 use crate::formats::part::words::{LetteredShapes, WordReader};
 use crate::formats::part::write::{
-    LARGE_SHARE, NextGroup, PartSettings, PartWriter, RowAt, TextCosts, WrittenPart, cut, next_group,
+    LARGE_SHARE, NextGroup, PartSettings, RowAt, RowOrder, TextCosts, WrittenPart, cut, next_group,
 };
+use crate::formats::part::writer::PartWriter;
+use crate::formats::workers::Spares;
 use crate::limits::{STRIPE_GROUPS_MAX, STRIPE_GROUPS_MIN};
 use basics::{Disk, ErrorClass, error_chain};
 use parquet::file::metadata::ParquetMetaData;
@@ -115,12 +117,14 @@ pub(crate) fn merge_parts<'a>(
         settings,
         selection,
         writer,
-        lettered: LetteredShapes::from_forms(shapes.forms()),
-        classes: is_clustered.then(|| FieldClasses::new(&shapes)),
+        order: RowOrder {
+            lettered: LetteredShapes::from_forms(shapes.forms()),
+            classes: is_clustered.then(|| FieldClasses::new(&shapes)),
+        },
         shapes,
         shape_numbers,
         streams: StreamNumbers::default(),
-        reader: WordReader::new(),
+        readers: Spares::default(),
         gatherer: Gatherer::new(layout),
         open: Vec::new(),
         inputs: Vec::new(),
@@ -279,13 +283,11 @@ struct ActiveMerge<'a> {
     selection: Selection<'a>,
     writer: PartWriter<'a>,
     shapes: ShapeTable,
-    lettered: LetteredShapes,
-    /// `None` unless the part is clustered.
-    classes: Option<FieldClasses>,
+    order: RowOrder,
     /// By input.
     shape_numbers: Vec<Vec<Option<u32>>>,
     streams: StreamNumbers,
-    reader: WordReader,
+    readers: Spares<WordReader>,
     gatherer: Gatherer<'a>,
     /// Row groups with records that are not written yet.
     open: Vec<Arc<Batch>>,
@@ -361,9 +363,10 @@ impl ActiveMerge<'_> {
         let mut rows: Vec<RowAt> = self.rows.drain(..).map(|(_, _, at)| at).collect();
         sort_by_service(&self.open, &mut rows);
         let cuts = cut(&TextCosts::from_strings(&self.open), &rows, self.settings);
-        for group in cuts {
+        for cuts in cuts.chunks(self.settings.workers.count()) {
             go_on(is_stopped)?;
-            self.write_rows(&rows[group])?;
+            let groups: Vec<&[RowAt]> = cuts.iter().map(|cut| &rows[cut.clone()]).collect();
+            self.write_rows(&groups)?;
         }
         self.close_written();
         Ok(())
@@ -460,24 +463,22 @@ impl ActiveMerge<'_> {
 
     fn write_group(&mut self, count: usize) -> Result<(), MergeFailure> {
         let rows: Vec<RowAt> = self.rows.drain(..count).map(|(_, _, at)| at).collect();
-        self.write_rows(&rows)?;
+        self.write_rows(&[&rows])?;
         self.close_written();
         Ok(())
     }
 
-    fn write_rows(&mut self, rows: &[RowAt]) -> Result<(), MergeFailure> {
-        let rows = self.streams.in_stream_order(&self.open, rows);
-        let mut words = self.reader.read(self.layout, &self.open, &rows, &mut self.shapes);
-        let rows = match &self.classes {
-            Some(classes) => classes.group_rows(self.layout, &self.open, &rows, &self.lettered, &mut words),
-            None => self.lettered.behind_others(self.layout, &self.open, rows, &mut words),
-        };
-        let group =
-            self.gatherer.gather(&self.open, &self.writer.typed, &rows, &mut self.streams, words.shapes.clone());
+    /// Writes a row group of each list of records.
+    fn write_rows(&mut self, groups: &[&[RowAt]]) -> Result<(), MergeFailure> {
+        let workers = self.settings.workers;
+        let ordered = groups.iter().map(|rows| self.streams.in_stream_order(&self.open, rows)).collect();
+        let groups = self.readers.read_groups(self.layout, &self.open, ordered, &mut self.shapes, workers);
+        let groups = workers.map(groups, |group| self.order.apply(self.layout, &self.open, group));
+        let gathered = self.gatherer.gather(&self.open, &self.writer.typed, &groups, &self.streams, workers);
         for (batch, input) in self.open.iter().zip(&self.inputs) {
             sound(*input, batch)?;
         }
-        self.writer.add(&group, &words, &self.streams).map_err(MergeFailure::Output)
+        self.writer.add(&gathered, &groups, &self.streams).map_err(MergeFailure::Output)
     }
 
     /// Releases the row groups whose records are all written.

@@ -124,7 +124,7 @@ fn recover_index(part: &Part, layout: &Layout, settings: &PartSettings) -> Resul
         streams: StreamNumbers::default(),
         shapes: ShapeTable::new(settings.shapes),
     };
-    let mut reader = WordReader::new();
+    let mut reader = WordReader::default();
     let mut streams: Vec<Option<Arc<Stream>>> = Vec::new();
     for group in part.groups()? {
         let batch = Arc::new(group.clone().open());
@@ -134,7 +134,7 @@ fn recover_index(part: &Part, layout: &Layout, settings: &PartSettings) -> Resul
         let numbers = numbers.ok_or_else(|| PartError::malformed(part.dir(), "its streams have no numbers"))?;
         take_streams(part, &group, numbers.values(), &mut streams)?;
         let rows: Vec<RowAt> = (0..batch.len()).map(|row| RowAt::new(0, row)).collect();
-        let words = reader.read(layout, std::slice::from_ref(&batch), &rows, &mut found.shapes);
+        let words = reader.read(layout, std::slice::from_ref(&batch), &rows, &mut |split| found.shapes.take(split));
         let facts = GroupFacts {
             has_other_messages: words.has_other_messages,
             has_unshaped: words.has_unshaped,

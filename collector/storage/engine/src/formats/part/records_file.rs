@@ -4,7 +4,7 @@
 //! equals the time of the record, and its nanoseconds compress just as badly. Parquet readers look up each column's
 //! offset, so they find it there.
 //!
-//! Start at [`RecordsWriter::write_group`].
+//! Start at [`RecordsWriter::write_groups`].
 
 mod twins;
 
@@ -16,6 +16,7 @@ use crate::formats::part::pack::form::Choice;
 use crate::formats::part::pack::{ColumnPacker, is_attribute_list};
 use crate::formats::part::thrift::list_in_struct;
 use crate::formats::select::spread;
+use crate::formats::workers::{Spares, Workers};
 use arrow_array::ArrayRef;
 use arrow_buffer::NullBuffer;
 use arrow_schema::SchemaRef;
@@ -97,9 +98,11 @@ pub(crate) struct RecordsWriter {
     schema: SchemaRef,
     writer: SerializedFileWriter<Vec<u8>>,
     properties: WriterProperties,
-    packer: ColumnPacker,
+    packers: Spares<ColumnPacker>,
     /// The columns of the file, those within lists among them.
     leaves: Vec<ColumnDescPtr>,
+    /// For each field of the schema, its leaves.
+    field_leaves: Vec<Range<usize>>,
     /// For each leaf whose form follows its values, the form that was chosen.
     choices: Vec<Option<Choice>>,
     /// The footer entries of the row groups so far.
@@ -122,15 +125,18 @@ impl RecordsWriter {
         let writer = SerializedFileWriter::new(Vec::new(), root, Arc::new(properties.clone()));
         let writer = writer.map_err(PartError::parquet("begin", path))?;
         let leaves = writer.schema_descr().columns().to_vec();
-        let roots = (0..leaves.len()).map(|leaf| writer.schema_descr().get_column_root_idx(leaf));
-        let choices = roots.map(|root| adaptive.contains(&root).then(Choice::default)).collect();
+        let roots: Vec<usize> = (0..leaves.len()).map(|leaf| writer.schema_descr().get_column_root_idx(leaf)).collect();
+        let choices = roots.iter().map(|root| adaptive.contains(root).then(Choice::default)).collect();
+        let first_leaf = |field: usize| roots.partition_point(|root| *root < field);
+        let field_leaves = (0..schema.fields().len()).map(|field| first_leaf(field)..first_leaf(field + 1)).collect();
         Ok(RecordsWriter {
             path: path.to_path_buf(),
             file,
             schema,
             writer,
             properties,
-            packer: ColumnPacker::default(),
+            packers: Spares::default(),
+            field_leaves,
             choices,
             groups: Vec::new(),
             checksums: ChunkChecksums::new(leaves.len()),
@@ -141,65 +147,106 @@ impl RecordsWriter {
 
     /// Sets how the form of a column follows its values.
     pub(crate) fn choose_forms(&mut self, column: usize, choice: Choice) {
-        for (leaf, chosen) in self.choices.iter_mut().enumerate() {
-            if self.writer.schema_descr().get_column_root_idx(leaf) == column {
-                *chosen = Some(choice);
-            }
-        }
+        self.choices[self.field_leaves[column].clone()].fill(Some(choice));
     }
 
-    /// Writes a row group: one array for each field of the schema, all of one length.
+    /// Writes a row group of new columns.
+    #[cfg(test)]
     pub(crate) fn write_group(&mut self, columns: &[ArrayRef]) -> Result<(), PartError> {
         self.write_columns(&columns.iter().cloned().map(Column::New).collect::<Vec<Column>>())
     }
 
-    /// Like `write_group`, when some columns are packed already.
+    /// Writes a row group: one column for each field of the schema, all of one length.
     pub(crate) fn write_columns(&mut self, columns: &[Column]) -> Result<(), PartError> {
-        let first = self.written;
-        let group = self.pack_group(columns).map_err(PartError::parquet("encode records for", &self.path))?;
-        let bytes = self.take_bytes()?;
-        let summed = self.checksums.add(&group, &bytes, first);
-        summed.ok_or_else(|| PartError::malformed(&self.path, "a row group lies outside the bytes written for it"))?;
-        self.groups.push(group);
-        self.append(&bytes)
+        self.write_groups(&[columns], Workers::ALONE)
     }
 
-    fn pack_group(&mut self, columns: &[Column]) -> parquet::errors::Result<RowGroupMetaData> {
-        let mut leaf = 0;
+    /// Like [`RecordsWriter::write_columns`], for consecutive row groups.
+    pub(crate) fn write_groups(&mut self, groups: &[&[Column]], workers: Workers) -> Result<(), PartError> {
+        let twins: Vec<Twins<'_>> = groups.iter().map(|columns| self.find_twins(columns)).collect();
+        let fields = self.pack_fields(groups, &twins, workers);
+        let mut fields = fields.map_err(PartError::parquet("encode records for", &self.path))?;
+        for (number, (columns, twins)) in groups.iter().zip(&twins).enumerate() {
+            let packed = fields.iter_mut().map(|chunks| std::mem::take(&mut chunks[number]));
+            let first = self.written;
+            let group = self.join_chunks(columns, packed, twins);
+            let group = group.map_err(PartError::parquet("encode records for", &self.path))?;
+            let bytes = self.take_bytes()?;
+            let summed = self.checksums.add(&group, &bytes, first);
+            summed
+                .ok_or_else(|| PartError::malformed(&self.path, "a row group lies outside the bytes written for it"))?;
+            self.groups.push(group);
+            self.append(&bytes)?;
+        }
+        Ok(())
+    }
+
+    fn find_twins<'c>(&self, columns: &'c [Column]) -> Twins<'c> {
         let mut twins = Twins::default();
+        for (column, leaves) in columns.iter().zip(&self.field_leaves) {
+            twins.note(column, leaves.start, &self.leaves[leaves.start], &self.properties);
+        }
+        twins
+    }
+
+    /// The new chunks by field, then by row group. A field is one piece of work, since its form follows from its earlier chunks.
+    fn pack_fields(
+        &mut self,
+        groups: &[&[Column]],
+        twins: &[Twins<'_>],
+        workers: Workers,
+    ) -> parquet::errors::Result<Vec<Vec<Vec<PackedChunk>>>> {
+        let RecordsWriter { schema, properties, packers, leaves, field_leaves, choices, .. } = self;
+        let mut fields = Vec::with_capacity(field_leaves.len());
+        let mut later_choices = &mut choices[..];
+        for (field, range) in field_leaves.iter().enumerate() {
+            let choices = later_choices.split_off_mut(..range.len()).expect("each leaf has a choice");
+            fields.push((field, range.clone(), choices));
+        }
+        let packed = workers.map(fields, |(field, range, choices)| {
+            let described = &leaves[range.clone()];
+            packers.lend(|packer| {
+                let mut by_group = Vec::with_capacity(groups.len());
+                for (columns, twins) in groups.iter().zip(twins) {
+                    by_group.push(match &columns[field] {
+                        column if twins.has(range.start) => vec![placeholder(&described[0], column.records())?],
+                        Column::New(column) if is_attribute_list(schema.field(field).data_type()) => {
+                            packer.pack_list(column, described, properties, choices)?
+                        }
+                        Column::New(column) => {
+                            vec![packer.pack(column, &described[0], properties, choices[0].as_mut())?]
+                        }
+                        Column::Sparse(values, present) => {
+                            let column = spread(values, present);
+                            vec![packer.pack(&column, &described[0], properties, choices[0].as_mut())?]
+                        }
+                        Column::Packed(_) => Vec::new(),
+                    });
+                }
+                Ok(by_group)
+            })
+        });
+        packed.into_iter().collect()
+    }
+
+    /// Appends a row group in memory. `packed` has the new chunks of each column.
+    fn join_chunks(
+        &mut self,
+        columns: &[Column],
+        packed: impl Iterator<Item = Vec<PackedChunk>>,
+        twins: &Twins<'_>,
+    ) -> parquet::errors::Result<RowGroupMetaData> {
         let mut group = self.writer.next_row_group()?;
-        for (field, column) in self.schema.fields().iter().zip(columns) {
-            if twins.is_one(column, leaf, &self.leaves[leaf], &self.properties) {
-                group.append_column(&Bytes::new(), placeholder(&self.leaves[leaf], column.records())?.closed())?;
-                leaf += 1;
-                continue;
-            }
-            match column {
-                Column::New(column) if is_attribute_list(field.data_type()) => {
-                    let choices = &mut self.choices[leaf..];
-                    for chunk in self.packer.pack_list(column, &self.leaves[leaf..], &self.properties, choices)? {
-                        group.append_column(&chunk.bytes, chunk.closed())?;
-                        leaf += 1;
-                    }
-                }
-                Column::New(column) => {
-                    let choice = self.choices[leaf].as_mut();
-                    let chunk = self.packer.pack(column, &self.leaves[leaf], &self.properties, choice)?;
+        for (column, new_chunks) in columns.iter().zip(packed) {
+            let chunks = match column {
+                Column::Packed(copied) if new_chunks.is_empty() => copied,
+                Column::Packed(_) | Column::New(_) | Column::Sparse(..) => &new_chunks,
+            };
+            for chunk in chunks {
+                if chunk.bytes.ranges.is_empty() {
+                    group.append_column(&Bytes::new(), chunk.closed())?;
+                } else {
                     group.append_column(&chunk.bytes, chunk.closed())?;
-                    leaf += 1;
-                }
-                Column::Sparse(values, present) => {
-                    let column = spread(values, present);
-                    let choice = self.choices[leaf].as_mut();
-                    let chunk = self.packer.pack(&column, &self.leaves[leaf], &self.properties, choice)?;
-                    group.append_column(&chunk.bytes, chunk.closed())?;
-                    leaf += 1;
-                }
-                Column::Packed(chunks) => {
-                    for chunk in chunks {
-                        group.append_column(&chunk.bytes, chunk.closed())?;
-                        leaf += 1;
-                    }
                 }
             }
         }

@@ -19,7 +19,7 @@ use crate::formats::part::inventory::Inventory;
 use crate::formats::part::records_file::{Column, PackedChunk};
 use crate::formats::part::rollup::CountedColumns;
 use crate::formats::part::stream_numbers::StreamNumbers;
-use crate::formats::part::write::PartWriter;
+use crate::formats::part::writer::PartWriter;
 use crate::formats::shred::{BodyKey, Skeleton, Spelling};
 use arrow_array::{ArrayRef, DictionaryArray, StringArray, UInt32Array, new_null_array};
 use arrow_buffer::NullBuffer;

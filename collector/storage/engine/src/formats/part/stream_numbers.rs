@@ -11,7 +11,7 @@ use std::sync::Arc;
 /// The distinct streams of a part, numbered in order of appearance. Two are equal when their texts are.
 #[derive(Debug, Default)]
 pub(crate) struct StreamNumbers {
-    by_address: HashMap<*const Stream, u32>,
+    by_address: HashMap<usize, u32>,
     by_text: HashMap<StreamTexts, u32>,
     /// Held, so that no other stream gets the address of one of them.
     held: Vec<Arc<Stream>>,
@@ -29,7 +29,7 @@ const COUNT_BYTES: usize = 8;
 
 impl StreamNumbers {
     pub(crate) fn number(&mut self, stream: &Arc<Stream>) -> u32 {
-        if let Some(number) = self.by_address.get(&Arc::as_ptr(stream)) {
+        if let Some(number) = self.by_address.get(&Arc::as_ptr(stream).addr()) {
             return *number;
         }
         let texts = stream_text::write(stream);
@@ -40,9 +40,14 @@ impl StreamNumbers {
             self.firsts.push(*self.by_service.entry(stream.service().map(Box::from)).or_insert(next));
             self.streams.push(stream.clone());
         }
-        self.by_address.insert(Arc::as_ptr(stream), number);
+        self.by_address.insert(Arc::as_ptr(stream).addr(), number);
         self.held.push(stream.clone());
         number
+    }
+
+    /// The number of a stream whose batch [`StreamNumbers::in_stream_order`] has seen.
+    pub(crate) fn known_number(&self, stream: &Arc<Stream>) -> u32 {
+        self.by_address[&Arc::as_ptr(stream).addr()]
     }
 
     /// Sorts the records of a row group by service, then by stream: the instances of a service log the same messages,

@@ -32,7 +32,7 @@ use std::sync::Arc;
 const TABLES_MAX: usize = 16;
 
 /// Computes the summary of one piece.
-pub trait Summarizer {
+pub trait Summarizer: Send {
     /// Called once before the first row group, with the texts of the part's shapes by number.
     fn begin(&mut self, _shapes: &[&str]) {}
 

@@ -326,3 +326,65 @@ mod suite_proofs {
         Part::open(disk, DIR.into(), layout(), files, cache()).verify().unwrap();
     }
 }
+
+struct Threads;
+
+impl model::WorkerThreads for Threads {
+    fn together(&self, limit: usize, work: &(dyn Fn() + Sync)) {
+        std::thread::scope(|scope| {
+            for _ in 0..limit {
+                scope.spawn(work);
+            }
+        });
+    }
+}
+
+/// Writes a part for each list of batches and merges them. Returns every file.
+fn files_by(workers: usize, layout: &Arc<Layout>, inputs: &[Vec<Arc<Batch>>], settings: PartSettings) -> Vec<Vec<u8>> {
+    let disk = Arc::new(FaultyDisk::new(1));
+    let dir = Path::new("/data/parts");
+    let settings = PartSettings { workers: crate::Workers::new(&Threads, workers), ..settings };
+    let mut parts = Vec::new();
+    for (number, batches) in inputs.iter().enumerate() {
+        let path = dir.join(number.to_string());
+        let written = write_part(&*disk, &path, layout, batches, TimeRange::ALL, &settings).unwrap();
+        parts.extend(written.map(|written| Part::open(disk.clone(), path, layout.clone(), written.files, cache())));
+    }
+    let parts: Vec<&Part> = parts.iter().collect();
+    if !parts.is_empty() {
+        let hidden = crate::HiddenSequences::default();
+        let merged = dir.join("merged");
+        merge_parts::merge_parts(&*disk, &merged, layout, &parts, &hidden, &settings, &|| false).unwrap();
+    }
+    let paths = disk.paths();
+    assert_eq!(paths.is_empty(), parts.is_empty());
+    paths.iter().map(|path| disk.bytes(path)).collect()
+}
+
+proptest! {
+    #![proptest_config(testkit::random_cases::costly_cases(32))]
+
+    #[test]
+    fn the_bytes_of_a_part_do_not_depend_on_the_number_of_workers(
+        batches in proptest::collection::vec(samples(streams()), 2..5),
+        lines in proptest::collection::vec("(user|order|disk [a-f]) [0-9]{1,2}( [a-d]{1,2}){0,3}", 60..200),
+        workers in 2..9usize,
+        shapes_max in prop_oneof![Just(5), Just(1_000)],
+    ) {
+        let mut sequences = 1..;
+        let mut numbered = |sample: Sample| Sample { sequence: sequences.next().unwrap(), ..sample };
+        let inputs: Vec<_> = batches
+            .into_iter()
+            .map(|samples| vec![Arc::new(batch(&samples.into_iter().map(&mut numbered).collect::<Vec<_>>()))])
+            .collect();
+        prop_assert!(files_by(1, &layout(), &inputs, SETTINGS) == files_by(workers, &layout(), &inputs, SETTINGS));
+
+        let layout = message_layout();
+        let said: Vec<_> = lines.into_iter().map(|line| (line, ValueKind::Str)).collect();
+        let inputs: Vec<_> =
+            said.chunks(50).zip(0..).map(|(said, number)| vec![message_batch(&layout, 100 * number, said)]).collect();
+        let shapes = text_index::limits::ShapeLimits { count_max: shapes_max, ..SETTINGS.shapes };
+        let settings = PartSettings { shapes, ..SETTINGS };
+        prop_assert!(files_by(1, &layout, &inputs, settings) == files_by(workers, &layout, &inputs, settings));
+    }
+}

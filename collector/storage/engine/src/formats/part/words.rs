@@ -6,17 +6,25 @@ use crate::formats::layout::{Layout, Storage};
 use crate::formats::part::stream_numbers::service_numbers;
 use crate::formats::part::write::RowAt;
 use crate::formats::text_numbers::TextNumbers;
+use crate::formats::workers::{Spares, Workers};
 use arrow_array::{Array, FixedSizeBinaryArray, StringArray, UInt8Array};
 use model::{Value, ValueKind};
 use std::sync::Arc;
 use text_index::limits::{MESSAGE_WORD_ODDS, VALUE_WORD_ODDS, WORD_SET_BYTES_MAX};
 use text_index::{
-    CharacterSet, LetterTrigrams, ShapeForms, ShapeTable, Splitter, VariableForm, WordCollector, WordSet,
+    CharacterSet, LetterTrigrams, ShapeForms, ShapeTable, Split, Splitter, VariableForm, WordCollector, WordSet,
     key_of_plain_word,
 };
 
 /// No shape: the message is not a string, or the table refused its shape.
 pub(crate) const UNSHAPED: u32 = u32::MAX;
+
+/// The records of a row group that is to be written, and their texts.
+#[derive(Debug)]
+pub(crate) struct GroupRows {
+    pub(crate) rows: Vec<RowAt>,
+    pub(crate) words: GroupWords,
+}
 
 /// The texts of a row group as the index sees them.
 #[derive(Debug)]
@@ -51,6 +59,15 @@ pub(crate) struct PackedWords {
 /// come last in a row group, so that a search for a piece of an id reads only their pages.
 #[derive(Debug)]
 pub(crate) struct LetteredShapes(Vec<bool>);
+
+impl GroupWords {
+    /// Gives the shapes other numbers. `new_numbers` is indexed by the old ones.
+    pub(crate) fn renumber(&mut self, new_numbers: &[u32]) {
+        for shape in self.shapes.iter_mut().filter(|shape| **shape != UNSHAPED) {
+            *shape = new_numbers[*shape as usize];
+        }
+    }
+}
 
 impl LetteredShapes {
     pub(crate) fn from_forms(forms: &ShapeForms) -> LetteredShapes {
@@ -101,6 +118,50 @@ fn varying_characters(form: &VariableForm) -> CharacterSet {
     if form.between().is_empty() { form.characters() } else { form.between() }
 }
 
+impl Spares<WordReader> {
+    /// Reads row groups side by side, and adds their shapes to `table`.
+    ///
+    /// Each row group has a table of its own meanwhile. Absorbing those in order gives the numbers that one reader would give.
+    pub(crate) fn read_groups(
+        &self,
+        layout: &Layout,
+        batches: &[Arc<Batch>],
+        groups: Vec<Vec<RowAt>>,
+        table: &mut ShapeTable,
+        workers: Workers,
+    ) -> Vec<GroupRows> {
+        let read = |rows: Vec<RowAt>, whole: &ShapeTable| self.read_group(layout, batches, rows, whole);
+        let mut all = Vec::with_capacity(groups.len());
+        for (mut group, mut shapes) in workers.map(groups, |rows| read(rows, table)) {
+            let mut numbers = table.absorb(&shapes);
+            if numbers.is_none() {
+                // A message without a shape needs all its words in the index.
+                (group, shapes) = read(group.rows, table);
+                numbers = table.absorb(&shapes);
+            }
+            group.words.renumber(&numbers.expect("a full table has each shape that was taken for it"));
+            all.push(group);
+        }
+        all
+    }
+
+    /// Reads one row group, and returns the shapes that it would add to `whole`.
+    fn read_group(
+        &self,
+        layout: &Layout,
+        batches: &[Arc<Batch>],
+        rows: Vec<RowAt>,
+        whole: &ShapeTable,
+    ) -> (GroupRows, ShapeTable) {
+        let mut shapes = whole.new_like();
+        let words = self.lend(|reader| reader.read(layout, batches, &rows, &mut |split| shapes.take_for(whole, split)));
+        (GroupRows { rows, words }, shapes)
+    }
+}
+
+/// Returns the number of a message's shape, unless the table refuses it.
+type NumberShape<'n> = &'n mut dyn FnMut(Split<'_>) -> Option<u32>;
+
 /// Reads texts for the index, and reuses its buffers.
 #[derive(Debug)]
 pub(crate) struct WordReader {
@@ -109,17 +170,19 @@ pub(crate) struct WordReader {
     collector: WordCollector,
 }
 
-impl WordReader {
-    pub(crate) fn new() -> WordReader {
+impl Default for WordReader {
+    fn default() -> WordReader {
         WordReader { splitter: Splitter::new(), digits: Vec::new(), collector: WordCollector::new() }
     }
+}
 
+impl WordReader {
     pub(crate) fn read(
         &mut self,
         layout: &Layout,
         batches: &[Arc<Batch>],
         rows: &[RowAt],
-        table: &mut ShapeTable,
+        number_shape: NumberShape<'_>,
     ) -> GroupWords {
         let mut words = GroupWords {
             shapes: Vec::new(),
@@ -130,7 +193,7 @@ impl WordReader {
             has_other_messages: false,
             has_unshaped: false,
         };
-        self.messages(layout, batches, rows, table, &mut words);
+        self.messages(layout, batches, rows, number_shape, &mut words);
         words.message_words = self.take_words(MESSAGE_WORD_ODDS);
         words.letters = self.collector.take_letters();
         self.values(layout, batches, rows);
@@ -150,7 +213,7 @@ impl WordReader {
         layout: &Layout,
         batches: &[Arc<Batch>],
         rows: &[RowAt],
-        table: &mut ShapeTable,
+        number_shape: NumberShape<'_>,
         words: &mut GroupWords,
     ) {
         let Some(message) = layout.message() else { return };
@@ -171,7 +234,7 @@ impl WordReader {
                 continue;
             }
             let split = self.splitter.split(text);
-            let number = split.and_then(|split| table.take(split));
+            let number = split.and_then(&mut *number_shape);
             match (split, number) {
                 (Some(split), Some(_)) => self.collector.add_variables(split),
                 _ => {

@@ -3,27 +3,16 @@
 use crate::formats::attributes::{RestColumn, Strings, TypedKey};
 use crate::formats::batch::{Batch, KeyCounts, frequent};
 use crate::formats::layout::Layout;
-use crate::formats::name_set::NameSet;
 use crate::formats::overhang::Overhang;
-use crate::formats::part::attribute_directory;
 use crate::formats::part::clustering::{FieldClasses, RecordSample, sampled, sort_by_service};
-use crate::formats::part::column_characters::ColumnCharacters;
 use crate::formats::part::error::PartError;
-use crate::formats::part::gather::{Gatherer, Group};
-use crate::formats::part::group_facts::{self, GroupFacts};
-use crate::formats::part::index_file::{IndexWriter, Section};
-use crate::formats::part::inventory::Inventory;
-use crate::formats::part::pack::form::Choice;
-use crate::formats::part::records_file::{Column, FileFacts, RecordsWriter};
-use crate::formats::part::rollup::{CountedColumns, RollupCounter, StoredCounts};
-use crate::formats::part::schema::{ColumnKeys, FileLayout, arrow_schema, properties};
-use crate::formats::part::splice::SplicedGroup;
+use crate::formats::part::gather::Gatherer;
+use crate::formats::part::records_file::FileFacts;
+use crate::formats::part::schema::ColumnKeys;
 use crate::formats::part::stream_numbers::StreamNumbers;
-use crate::formats::part::summary::SummaryWriter;
-use crate::formats::part::table::packed;
-use crate::formats::part::words::{GroupWords, LetteredShapes, UNSHAPED, WordReader};
-use crate::formats::part::{INDEX_FILE, RECORDS_FILE};
-use crate::formats::shred::{BodyKey, ReferencedColumns, ShreddedColumns, shred};
+use crate::formats::part::words::{GroupRows, LetteredShapes, WordReader};
+use crate::formats::part::writer::PartWriter;
+use crate::formats::workers::{Spares, Workers};
 use crate::limits::{
     ATTRIBUTE_COLUMNS_MAX, BODY_SLOT_BYTES_PER_TEXT_BYTE, GROUP_RECORDS, GROUP_SHARE_OF_BUDGET,
     GROUP_SHARE_OF_QUERY_MEMORY, GROUP_TEXT_BYTES, KEPT_BYTES, KEPT_SHARE_OF_BUDGET, PART_RECORDS_PER_VALUE_MAX,
@@ -31,14 +20,13 @@ use crate::limits::{
     SUMMARY_BYTES, SUMMARY_SHARE_OF_BUDGET,
 };
 use arrow_array::cast::AsArray;
-use arrow_array::types::TimestampNanosecondType;
 use basics::Disk;
 use model::TimeRange;
 use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
+use text_index::ShapeTable;
 use text_index::limits::{MERGED_SHAPES, SEALED_SHAPES, ShapeLimits};
-use text_index::{ShapeForms, ShapeIndex, ShapeTable};
 
 /// How a part is written.
 #[derive(Debug, Clone, Copy)]
@@ -57,6 +45,8 @@ pub struct PartSettings {
     pub summary_bytes: u64,
     /// Whether a merge copies row groups without repacking where it can.
     pub splices: bool,
+    /// The threads that write a part. Each holds a row group.
+    pub workers: Workers,
 }
 
 impl PartSettings {
@@ -70,6 +60,7 @@ impl PartSettings {
         kept_bytes: KEPT_BYTES,
         summary_bytes: SUMMARY_BYTES,
         splices: true,
+        workers: Workers::ALONE,
     };
 
     /// For parts that others are merged into.
@@ -198,16 +189,14 @@ pub fn write_part(
     };
     let mut streams = StreamNumbers::default();
     let mut table = ShapeTable::new(settings.shapes);
-    let mut reader = WordReader::new();
-    let groups: Vec<(Vec<RowAt>, GroupWords)> = cuts
-        .into_iter()
-        .map(|cut| {
-            let rows = streams.in_stream_order(batches, &rows[cut]);
-            let words = reader.read(layout, batches, &rows, &mut table);
-            (rows, words)
-        })
-        .collect();
-    drop((rows, reader));
+    let workers = settings.workers;
+    let readers = Spares::<WordReader>::default();
+    let mut groups = Vec::with_capacity(cuts.len());
+    for cuts in cuts.chunks(workers.count()) {
+        let ordered = cuts.iter().map(|cut| streams.in_stream_order(batches, &rows[cut.clone()])).collect();
+        groups.extend(readers.read_groups(layout, batches, ordered, &mut table, workers));
+    }
+    drop((rows, readers));
     let lettered = LetteredShapes::from_forms(table.forms());
     let classes = is_clustered.then(|| FieldClasses::new(&table));
     if is_clustered {
@@ -220,21 +209,39 @@ pub fn write_part(
         writer.expect_clusters();
     }
     let mut gatherer = Gatherer::new(layout);
-    for (rows, mut words) in groups {
-        let rows = match &classes {
-            Some(classes) => classes.group_rows(layout, batches, &rows, &lettered, &mut words),
-            None => lettered.behind_others(layout, batches, rows, &mut words),
-        };
-        for shape in words.shapes.iter_mut().filter(|shape| **shape != UNSHAPED) {
-            *shape = sorted.final_number[*shape as usize];
-        }
-        let group = gatherer.gather(batches, &writer.typed, &rows, &mut streams, words.shapes.clone());
-        writer.add(&group, &words, &streams)?;
+    let order = RowOrder { lettered, classes };
+    while !groups.is_empty() {
+        let next = groups.drain(..workers.count().min(groups.len())).collect();
+        let next = workers.map(next, |group| {
+            let mut group = order.apply(layout, batches, group);
+            group.words.renumber(&sorted.final_number);
+            group
+        });
+        let gathered = gatherer.gather(batches, &writer.typed, &next, &streams, workers);
+        writer.add(&gathered, &next, &streams)?;
     }
     drop(gatherer);
     let written = writer.finish(&streams, &sorted.forms, settings)?;
     disk.sync_dir(dir).map_err(PartError::disk("sync", dir))?;
     Ok(Some(written))
+}
+
+/// Decides which records of a row group are adjacent, once their shapes are known.
+pub(super) struct RowOrder {
+    pub(super) lettered: LetteredShapes,
+    /// `None` unless the part is clustered.
+    pub(super) classes: Option<FieldClasses>,
+}
+
+impl RowOrder {
+    pub(super) fn apply(&self, layout: &Layout, batches: &[Arc<Batch>], group: GroupRows) -> GroupRows {
+        let GroupRows { rows, mut words } = group;
+        let rows = match &self.classes {
+            Some(classes) => classes.group_rows(layout, batches, &rows, &self.lettered, &mut words),
+            None => self.lettered.behind_others(layout, batches, rows, &mut words),
+        };
+        GroupRows { rows, words }
+    }
 }
 
 /// The keys that are frequent among the records of the range, the most frequent first.
@@ -256,9 +263,9 @@ const LINES_PER_FORM_MIN: u32 = 8;
 
 /// Discards the forms of JSON shapes with few lines. In a mixed fleet, each combination of words is another shape. A
 /// search for a piece of a variable reads the columns of such lines instead.
-fn forget_rare_json_forms(groups: &[(Vec<RowAt>, GroupWords)], table: &mut ShapeTable) {
+fn forget_rare_json_forms(groups: &[GroupRows], table: &mut ShapeTable) {
     let mut counts = vec![0; table.count()];
-    for shape in groups.iter().flat_map(|(_, words)| &words.shapes) {
+    for shape in groups.iter().flat_map(|group| &group.words.shapes) {
         if let Some(count) = counts.get_mut(*shape as usize) {
             *count += 1;
         }
@@ -408,209 +415,3 @@ pub(crate) fn next_group(
 
 /// A row group of at least this fraction of a full one is large.
 pub(crate) const LARGE_SHARE: usize = 2;
-
-/// The columns of a file that hold times and numbers of streams.
-const TIME: usize = 0;
-const STREAM: usize = 2;
-
-/// A part that is being written, row group by row group.
-pub(crate) struct PartWriter<'a> {
-    layout: &'a Layout,
-    /// The texts of its shapes, by number.
-    shapes: &'a [&'a str],
-    pub(crate) typed: Vec<TypedKey>,
-    pub(crate) body: Vec<BodyKey>,
-    records: RecordsWriter,
-    index: IndexWriter,
-    groups: Vec<GroupFacts>,
-    rollups: RollupCounter,
-    summaries: Option<SummaryWriter>,
-    /// The counted columns of the layout, by their position in the file.
-    counted: Vec<usize>,
-    /// The first column of an attribute.
-    first_typed: usize,
-    zstd_level: i32,
-}
-
-impl<'a> PartWriter<'a> {
-    /// Begins both files.
-    pub(crate) fn create(
-        disk: &dyn Disk,
-        dir: &Path,
-        layout: &'a Layout,
-        keys: ColumnKeys,
-        shapes: &'a [&'a str],
-        settings: &PartSettings,
-    ) -> Result<PartWriter<'a>, PartError> {
-        let schema = Arc::new(arrow_schema(layout, &keys));
-        let properties = properties(layout, &keys, settings.zstd_level);
-        let ColumnKeys { typed, body } = keys;
-        let file_layout = FileLayout::new(layout);
-        let first_typed = file_layout.first_typed();
-        // Nearly every query reads the times, and their differences are the fastest to unpack.
-        let adaptive = TIME + 1..schema.fields().len();
-        let first_body = schema.fields().len() - body.len();
-        let mut records = RecordsWriter::create(disk, &dir.join(RECORDS_FILE), schema, properties, adaptive)?;
-        for (column, _) in (first_body..).zip(&body).filter(|(_, key)| key.path().is_none()) {
-            records.choose_forms(column, Choice::SHARED);
-        }
-        Ok(PartWriter {
-            layout,
-            shapes,
-            records,
-            index: IndexWriter::create(disk, &dir.join(INDEX_FILE))?,
-            groups: Vec::new(),
-            rollups: RollupCounter::new(typed.len()),
-            summaries: layout.summaries().map(|summaries| SummaryWriter::new(summaries, settings)),
-            counted: layout.counted().map(|number| file_layout.own(number)).collect(),
-            typed,
-            body,
-            first_typed,
-            zstd_level: settings.zstd_level,
-        })
-    }
-
-    /// Notes that row groups will have few streams and long time ranges, so they are counted in more time slots.
-    pub(crate) fn expect_clusters(&mut self) {
-        self.rollups.use_more_slots();
-        // Neighbouring records are far apart in time, so differences may not be the smallest form.
-        self.records.choose_forms(TIME, Choice::default());
-    }
-
-    /// Adds a row group. `streams` has the numbers of its streams.
-    pub(crate) fn add(&mut self, group: &Group, words: &GroupWords, streams: &StreamNumbers) -> Result<(), PartError> {
-        let number = u32::try_from(self.groups.len()).expect("a part has fewer than 2^32 row groups");
-        let other_paths = self.write_records(group, number)?;
-        let sets = [(Section::MessageWordSet, &words.message_words), (Section::ValueWordSet, &words.value_words)];
-        for (section, set) in sets {
-            if let Some(bytes) = &set.bytes {
-                self.index.add(section, number, bytes)?;
-            }
-        }
-        for (section, letters) in [(Section::Letters, &words.letters), (Section::ValueLetters, &words.value_letters)] {
-            self.index.add(section, number, &letters.encode())?;
-        }
-        let (untyped, typed) = group.columns.split_at(self.first_typed);
-        if let Some(rest) = untyped.last() {
-            self.index.add(Section::Characters, number, &ColumnCharacters::new(rest, typed).encode())?;
-            let counted = CountedColumns {
-                time: untyped[TIME].clone(),
-                stream: untyped[STREAM].clone(),
-                own: self.counted.iter().map(|index| untyped[*index].clone()).collect(),
-                typed: typed.iter().cloned().map(Some).collect(),
-                rest: rest.clone(),
-            };
-            self.rollups.add(&counted, streams);
-            self.index.add(Section::Inventory, number, &Inventory::new(&counted, other_paths).encode())?;
-            if let Some(directory) = attribute_directory::encode(&RestColumn::new(&**rest), rest.len()) {
-                self.index.add(Section::AttributeDirectory, number, &packed(&directory, self.zstd_level))?;
-            }
-        }
-        if let Some(summaries) = &mut self.summaries {
-            summaries.add(
-                &Batch::written(self.layout, group, &self.typed, streams.streams()),
-                self.shapes,
-                &mut self.index,
-            )?;
-        }
-        self.groups.push(GroupFacts {
-            has_other_messages: words.has_other_messages,
-            has_unshaped: words.has_unshaped,
-            message_keys: u32::try_from(words.message_words.count).unwrap_or(u32::MAX),
-            value_keys: u32::try_from(words.value_words.count).unwrap_or(u32::MAX),
-            ..group.facts
-        });
-        Ok(())
-    }
-
-    /// Writes the columns of a row group, with its lines shredded if some of their fields have columns.
-    /// Returns the paths that have a value outside of their named columns.
-    fn write_records(&mut self, group: &Group, number: u32) -> Result<NameSet, PartError> {
-        let layout = self.layout;
-        let file = FileLayout::new(self.layout);
-        let own_column = |column: usize| &*group.columns[file.own(column)];
-        let (bodies, message) = match layout.bodies(own_column).zip(layout.message()) {
-            Some(found) if !self.body.is_empty() => found,
-            _ => return self.records.write_group(&group.columns).map(|()| NameSet::ANY),
-        };
-        let times = || &**group.columns[TIME].as_primitive::<TimestampNanosecondType>().values();
-        let ids = |width| layout.ids(width, own_column);
-        let ShreddedColumns { kept, skeletons, columns, spellings, other_paths, directory } =
-            shred(bodies, &self.body, ReferencedColumns::new(&times, &ids));
-        let mut all: Vec<Column> = group.columns.iter().cloned().chain([skeletons]).map(Column::New).collect();
-        all[file.own(message.text)] = Column::New(kept);
-        all.extend(columns.into_iter().map(|(values, present)| Column::Sparse(values, present)));
-        self.records.write_columns(&all)?;
-        self.index.add(Section::Spellings, number, &spellings)?;
-        if let Some(directory) = directory {
-            self.index.add(Section::FieldDirectory, number, &packed(&directory, self.zstd_level))?;
-        }
-        Ok(other_paths)
-    }
-
-    /// True for a typed column whose values are counted.
-    pub(crate) fn counts(&self, typed: usize) -> bool {
-        self.rollups.counts(typed)
-    }
-
-    /// Adds a row group from another part without repacking it. `batch` is that row group; it gets the stream and shape
-    /// numbers of this part, and the caller must check it for damage afterwards.
-    pub(crate) fn add_spliced(
-        &mut self,
-        group: &SplicedGroup,
-        batch: &mut Batch,
-        streams: &StreamNumbers,
-    ) -> Result<(), PartError> {
-        if let Some(summaries) = &mut self.summaries {
-            batch.renumber(streams.streams(), group.counted.stream.clone(), group.shapes.as_ref());
-            summaries.add(batch, self.shapes, &mut self.index)?;
-        }
-        self.rollups.add(&group.counted, streams);
-        self.records.write_columns(&group.columns)?;
-        let number = u32::try_from(self.groups.len()).expect("a part has fewer than 2^32 row groups");
-        for (section, bytes) in &group.words {
-            self.index.add(*section, number, bytes)?;
-        }
-        self.groups.push(group.facts);
-        Ok(())
-    }
-
-    /// Ends both files. `forms` are those of the shapes' variables.
-    pub(crate) fn finish(
-        mut self,
-        streams: &StreamNumbers,
-        forms: &ShapeForms,
-        settings: &PartSettings,
-    ) -> Result<WrittenPart, PartError> {
-        let records = self.records.finish()?;
-        let shapes = self.shapes;
-        if let Some(summaries) = self.summaries {
-            summaries.finish(&mut self.index)?;
-        }
-        self.index.add(Section::Groups, 0, &group_facts::encode(&self.groups))?;
-        self.index.add(Section::Streams, 0, &streams.encode(settings.zstd_level))?;
-        self.index.add(Section::Shapes, 0, &ShapeIndex::encode(shapes, settings.zstd_level))?;
-        if !shapes.is_empty() {
-            let count = u32::try_from(shapes.len()).expect("a part has fewer shapes than records");
-            self.index.add(Section::VariableForms, 0, &forms.encode(count, settings.zstd_level))?;
-        }
-        let StoredCounts { rollups, keys } = self.rollups.finish(settings.zstd_level);
-        for (number, bytes) in &rollups {
-            self.index.add(Section::Rollup, *number, bytes)?;
-        }
-        if let Some(keys) = keys {
-            self.index.add(Section::OtherKeys, 0, &keys)?;
-        }
-        let index = self.index.finish()?;
-        let (times, sequences) = group_facts::ranges(&self.groups).expect("a part has a row group");
-        Ok(WrittenPart {
-            records: self.groups.iter().map(|group| u64::from(group.records)).sum(),
-            text_bytes: self.groups.iter().map(|group| group.text_bytes).sum(),
-            times,
-            overhang: group_facts::overhang(&self.groups),
-            sequences,
-            groups: u32::try_from(self.groups.len()).expect("a part has fewer than 2^32 row groups"),
-            files: PartFiles { records, index },
-        })
-    }
-}

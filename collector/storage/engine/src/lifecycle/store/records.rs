@@ -17,6 +17,7 @@ pub use hide::DeletedRecords;
 pub use rebuild::RebuildReport;
 pub use tenant_files::TenantFiles;
 
+use super::work_memory::affordable_workers;
 use super::{
     FrozenHead, LivePart, MergeJob, MergeOutcome, MergedPart, PartKind, PartReadError, SealWriter, Store, StoreCheck,
     StoreError, TenantView,
@@ -209,6 +210,9 @@ impl PartKind for Records {
     fn write_head(store: &PartStore, frozen: &FrozenHead<Records>, out: &mut SealWriter<'_>) -> Result<(), StoreError> {
         store.learn_spellings();
         let Records { layout, settings, .. } = &store.kind;
+        let worker_bytes = memory::for_seal_worker(&frozen.head, settings);
+        let (workers, _memory) = affordable_workers(store.budget.as_ref(), settings.workers, worker_bytes);
+        let settings = &PartSettings { workers, ..*settings };
         for (tenant, head) in frozen.head.snapshots() {
             for day in days(head.batches()) {
                 let range = day_range(day);
@@ -235,6 +239,10 @@ impl PartKind for Records {
         store.learn_spellings();
         let inputs: Vec<&Part> = job.inputs.iter().map(|input| input.part()).collect();
         let settings = store.kind.settings.for_merges();
+        let entries: Vec<&PartEntry> = job.inputs.iter().map(|input| input.entry()).collect();
+        let worker_bytes = memory::for_merge_worker(&entries, &settings);
+        let (workers, _memory) = affordable_workers(store.budget.as_ref(), settings.workers, worker_bytes);
+        let settings = PartSettings { workers, ..settings };
         let selection = Selection { hidden: job.hidden, window: job.window };
         let merged = merge_parts(job.disk, job.dir, store.layout(), &inputs, selection, &settings, job.is_stopped)?;
         Ok(MergedPart { written: merged.written, left_out: merged.left_out })

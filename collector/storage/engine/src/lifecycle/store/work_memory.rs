@@ -4,7 +4,8 @@
 //! so senders are held back while the process does not grow. Taking it never blocks: the memory that is missing may belong to
 //! the very head that is being sealed.
 
-use crate::limits::WORK_SHARE_OF_BUDGET;
+use crate::formats::workers::Workers;
+use crate::limits::{WORK_SHARE_OF_BUDGET, WORKERS_SHARE_OF_BUDGET};
 use basics::{MemoryBudget, Reservation};
 
 /// The memory reserved for one seal or merge.
@@ -41,6 +42,25 @@ impl WorkMemory {
     pub(super) fn is_complete(&self) -> bool {
         self.held.as_ref().is_none_or(|(_, reservation)| reservation.bytes() >= self.wanted_bytes)
     }
+}
+
+/// As many of `wanted` as the budget has plenty of memory for, and that memory. The first worker is part of [`WorkMemory`].
+pub(super) fn affordable_workers(
+    budget: Option<&MemoryBudget>,
+    wanted: Workers,
+    worker_bytes: u64,
+) -> (Workers, Option<Reservation>) {
+    let Some(budget) = budget else { return (wanted, None) };
+    let Some(mut memory) = budget.try_reserve(0) else { return (Workers::ALONE, None) };
+    let mut count = 1;
+    while count < wanted.count() {
+        let bytes = memory.bytes() + worker_bytes;
+        if bytes > budget.limit_bytes() / WORKERS_SHARE_OF_BUDGET || !memory.grow_if_plenty_to(bytes) {
+            break;
+        }
+        count += 1;
+    }
+    (wanted.at_most(count), Some(memory))
 }
 
 #[cfg(test)]

@@ -3612,7 +3612,7 @@ export interface components {
              */
             count: number;
             message: string;
-            /** @description The metric or the example that `message` names, or the SDK's language for `no_logs`; empty for none. */
+            /** @description The metric or the example that `message` names, the SDK's language for `no_logs`, or the rule for `unread_level`; empty for none. */
             name: string;
             problem: components["schemas"]["SenderProblem"];
             /** @description What to change. */
@@ -6843,7 +6843,7 @@ export interface components {
          * @description What is wrong.
          * @enum {string}
          */
-        SenderProblem: "no_service" | "no_level" | "no_trace_id" | "no_logs" | "not_instrumented" | "not_sampled" | "no_route" | "failures_as_info" | "status_before_failure" | "failed_counts_all" | "two_writers" | "colliding_resources" | "forked_workers" | "composite_sampler" | "coarse_histogram" | "negative_connections" | "too_many_names" | "series_limit";
+        SenderProblem: "no_service" | "no_level" | "unread_level" | "no_trace_id" | "no_logs" | "not_instrumented" | "not_sampled" | "no_route" | "failures_as_info" | "status_before_failure" | "failed_counts_all" | "two_writers" | "colliding_resources" | "forked_workers" | "composite_sampler" | "coarse_histogram" | "negative_connections" | "too_many_names" | "series_limit";
         SeriesDeleteAnswer: {
             /**
              * Format: uint

@@ -25,6 +25,10 @@ const korean: Record<Advice['problem'], (number: string, name: string) => [what:
     `로그 레코드 ${number}건 모두 레벨이 없습니다`,
     'severityNumber 또는 severityText를 보내세요. 오류 탐지에 레벨이 필요합니다.',
   ],
+  unread_level: (number, rule) => [
+    `레벨이 없는 로그 레코드의 본문에 레벨로 보이는 값이 있습니다(${number}건 확인)`,
+    `이 값을 읽으려면 다음 수집 규칙을 추가하세요: ${rule}`,
+  ],
   no_trace_id: (number) => [
     `로그 레코드 ${number}건 모두 트레이스 ID가 없습니다`,
     '로그를 트레이스와 연결하려면 스팬처럼 로그도 OpenTelemetry로 보내세요.',

@@ -5,6 +5,7 @@ import { rangeParams, type Range } from '../frame/range';
 import { nanoseconds, zone } from '../frame/time';
 import { pipes, servicesIn } from './query-syntax';
 import type { Mark } from './scale';
+import conventions from './conventions.json';
 
 /** The environment of a finding's incident. It is set only while all environments are shown, and are examined apart. */
 type Placed = {
@@ -92,7 +93,7 @@ export function marks(found: Findings | undefined, name: (what: string) => strin
 }
 
 /** That all failures have a failed status is no news. */
-const SAYS_FAILED = new Set(['http.response.status_code', 'http.status_code', 'otel.status_code']);
+const SAYS_FAILED = new Set([...conventions.httpStatus, 'otel.status_code']);
 
 /** What all of them share; of what only most share, one may not speak as if it were all. */
 export function sharedByAll(shared: Shared[] | undefined): Shared[] {

@@ -3,6 +3,7 @@ import { get, type Schemas } from '../api/client';
 import { rangeParams, type Range } from '../frame/range';
 import { hrefOf, type Changes } from '../frame/router';
 import { texts } from '../frame/texts';
+import conventions from './conventions.json';
 
 export type Details = Schemas['InfrastructureDetails'];
 export type Host = Schemas['Infrastructure']['hosts'][number];
@@ -144,11 +145,17 @@ export function originLinks(
   { resource, attributes }: Partial<Record<'resource' | 'attributes', Record<string, unknown> | undefined>>,
   time: Changes,
 ): Link[] {
-  const field = (key: string) =>
-    [resource?.[key], attributes?.[key]].find((value) => value && typeof value === 'string');
-  const [pod, namespace, node, hostName] = ['k8s.pod.name', 'k8s.namespace.name', 'k8s.node.name', 'host.name'].map(
-    field,
-  ) as (string | undefined)[];
+  // A plain name such as `pod` is an agent's label only in the resource.
+  const field = (keys: string[]) =>
+    keys
+      .flatMap((key) => [resource?.[key], key.includes('.') && attributes?.[key]])
+      .find((value): value is string => typeof value === 'string' && value !== '');
+  const [pod, namespace, node, hostName] = [
+    conventions.pod,
+    conventions.namespace,
+    conventions.node,
+    ['host.name'],
+  ].map(field);
   const host = node ?? (hostName === pod ? undefined : hostName);
   return [
     ...(pod ? [{ href: toPod({ name: pod, namespace }, time), text: text().viewPod }] : []),

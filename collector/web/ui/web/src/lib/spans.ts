@@ -1,6 +1,7 @@
 // The API's spans, traces and services. These types require fields that the OpenAPI document leaves optional.
 import { getJson, type Params, type Record_, type Schemas } from '../api/client';
 import { condition } from './query-syntax';
+import conventions from './conventions.json';
 
 export interface Span {
   time: string;
@@ -137,9 +138,7 @@ export async function tableOfSpans(params: Params, signal: AbortSignal): Promise
   return getJson('/api/v1/spans/query', { limit: 10_000, ...params }, signal) as Promise<Table>;
 }
 
-const SERVER = ['peer.service', 'server.address', 'net.peer.name', 'net.sock.peer.addr'];
-const MODEL_PROVIDER = ['gen_ai.provider.name', 'gen_ai.system', 'llm.provider', 'llm.system'];
-const DESTINATION = ['messaging.destination.name', 'messaging.destination', 'bullmq.queue.name'];
+const { calledServer: SERVER, calledProvider: MODEL_PROVIDER, calledDestination: DESTINATION } = conventions;
 /** Hosts that are named with their port, because the services on one machine differ only in that. */
 const LOCAL = /^(localhost|::1|0\.0\.0\.0|host\.docker\.internal|127\.[\d.]+):(\d+)$/;
 

@@ -1,6 +1,7 @@
 // The spans of a trace as a tree, in the order in which they are drawn. The server sends each span once, with an id of its own. A
 // span whose parent is missing is a root of its own and is counted, and times are drawn as they were sent.
 import type { Span } from './spans';
+import conventions from './conventions.json';
 
 export interface Node {
   span: Span;
@@ -178,7 +179,7 @@ export function causeOf(tree: Tree): Cause | null {
 
 /** The HTTP status of a span's response; 0 without one. */
 export const httpStatusOf = (span: Span) =>
-  Number(span.attributes?.['http.response.status_code'] ?? span.attributes?.['http.status_code'] ?? 0);
+  Number(conventions.httpStatus.map((key) => span.attributes?.[key]).find((status) => status != null) ?? 0);
 
 /** The next try of the same call behind a failed one, and how long it waited. */
 export function nextTry(node: Node): { after: number } | 'last' | null {

@@ -30,23 +30,27 @@ struct Twin {
 }
 
 impl<'a> Twins<'a> {
-    /// True when a column, whose only leaf has this number, equals an earlier one.
-    pub(super) fn is_one(
+    /// Compares a column, whose first leaf has this number, with the earlier ones.
+    pub(super) fn note(
         &mut self,
         column: &'a Column,
         leaf: usize,
         described: &ColumnDescPtr,
         properties: &WriterProperties,
-    ) -> bool {
+    ) {
         if properties.encoding(described.path()) != Some(Encoding::DELTA_BINARY_PACKED) {
-            return false;
+            return;
         }
         let like = self.stored.iter().find(|(_, stored)| are_same(stored, column)).map(|(like, _)| *like);
         match like {
             Some(like) => self.found.push(Twin { leaf, like }),
             None => self.stored.push((leaf, column)),
         }
-        like.is_some()
+    }
+
+    /// True when this leaf equals an earlier one.
+    pub(super) fn has(&self, leaf: usize) -> bool {
+        self.found.iter().any(|twin| twin.leaf == leaf)
     }
 
     /// The metadata of the row group, with the offsets of all twins.

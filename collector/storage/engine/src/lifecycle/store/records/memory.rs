@@ -22,9 +22,21 @@ const MERGE_BASE_BYTES_MAX: u64 = 4 * MIB;
 
 /// The memory that sealing a head needs besides the head itself.
 pub(crate) fn for_seal(head: &Head, settings: &PartSettings) -> u64 {
+    head.stats().memory_bytes / SEAL_SHARE_OF_HEAD + for_seal_worker(head, settings)
+}
+
+/// The memory that each worker of a seal needs: one row group.
+pub(crate) fn for_seal_worker(head: &Head, settings: &PartSettings) -> u64 {
     let HeadStats { memory_bytes, records, .. } = head.stats();
     let text_bytes = memory_bytes.max(head.snapshots().iter().map(|(_, head)| tenant_text_bytes(head)).sum());
-    memory_bytes / SEAL_SHARE_OF_HEAD + for_group(text_bytes, records, group_count(text_bytes, records, settings))
+    for_group(text_bytes, records, group_count(text_bytes, records, settings))
+}
+
+/// The same for a merge.
+pub(crate) fn for_merge_worker(inputs: &[&PartEntry], settings: &PartSettings) -> u64 {
+    let text_bytes = inputs.iter().map(|part| part.raw_bytes).sum();
+    let records = inputs.iter().map(|part| part.records).sum();
+    for_group(text_bytes, records, group_count(text_bytes, records, settings))
 }
 
 /// Adds up the text in the batches of one tenant.
@@ -47,9 +59,8 @@ pub(crate) fn for_merge(inputs: &[&PartEntry], settings: &PartSettings) -> u64 {
         })
         .max()
         .unwrap_or(0);
-    let (text_bytes, records) = inputs.iter().fold((0, 0), |sum, part| (sum.0 + part.raw_bytes, sum.1 + part.records));
-    let output_bytes = for_group(text_bytes, records, group_count(text_bytes, records, settings));
-    open_bytes + output_bytes + MERGE_BASE_BYTES_MAX.min(text_bytes / MERGE_SHARE_OF_TEXT)
+    let text_bytes: u64 = inputs.iter().map(|part| part.raw_bytes).sum();
+    open_bytes + for_merge_worker(inputs, settings) + MERGE_BASE_BYTES_MAX.min(text_bytes / MERGE_SHARE_OF_TEXT)
 }
 
 /// The memory of the records that a merge of logs may hold to cluster them: those of small parts and of older formats.

@@ -19,6 +19,7 @@ import { Charts } from './charts';
 import { HostState, Meter, PodState, Ready, Restarts, Services, toneOf, Usage } from './figures';
 import { Containers, Disks, Pods } from './tables';
 import { text } from './texts';
+import conventions from '../../lib/conventions.json';
 import './infrastructure.css';
 
 type Kind = 'host' | 'workload' | 'pod';
@@ -90,9 +91,9 @@ function Page({ kind, name, subject }: { kind: Kind; name: string; subject: Subj
 /** Records may name a pod or a host that sends no metrics. */
 function Absent({ kind, name }: { kind: Kind; name: string }) {
   const fields = {
-    host: ['k8s.node.name', 'host.name'],
+    host: [...conventions.node, 'host.name'],
     workload: [`k8s.${(param('kind') || 'Deployment').toLowerCase().replace(/[^a-z]/g, '')}.name`],
-    pod: ['k8s.pod.name'],
+    pod: conventions.pod,
   };
   const q = fields[kind].map((field) => condition(field, name)).join(' OR ');
   return (

@@ -303,11 +303,7 @@ export function Finding({ root, cause, slow, usual }: SummaryProps) {
   // A proxy's span seldom has a message, and its name is only an address.
   const failed =
     roleOf(span) || !why ? ` ${text().failedAs(httpStatusOf(span) >= 400 ? String(httpStatusOf(span)) : '')}` : '';
-  const status =
-    root.span.attributes?.['http.response.status_code'] ??
-    root.span.attributes?.['http.status_code'] ??
-    root.span.status_message ??
-    '';
+  const status = httpStatusOf(root.span) || (root.span.status_message ?? '');
   return (
     <div class="finding">
       <h1>

@@ -9,13 +9,14 @@
 //! - the value of a field that is going to be masked is not copied to another field;
 //! - a request that has been normalized does not change again, so it can be forwarded to another collector.
 //!
-//! Start at [`normalize`].
+//! Start at [`EventNormalizer::change`].
 
-use crate::otlp::edit::{Changes, EditError, FieldValue, SentRecord, Verdict, rewrite};
-use crate::otlp::records::{RecordLimits, Validation};
+use super::MaskedFields;
+use crate::otlp::edit::{Changes, FieldValue, SentRecord};
+use crate::otlp::records::RecordLimits;
 use basics::Timestamp;
 use log_parser::pod_name::workload_of_pod;
-use model::{EVENT_OBJECT_KIND_KEY, Level, Signal, Stream, Value};
+use model::{EVENT_OBJECT_KIND_KEY, Level, Stream, Value};
 use std::borrow::Cow;
 
 /// The service of events whose object belongs to no workload.
@@ -60,9 +61,6 @@ const MEMBERS: [&str; 13] = [
 /// The members of an event that are copied lie at most this deep, as in `object.regarding.name`.
 const COPIED_DEPTH_MAX: usize = 3;
 
-/// Returns the marker for a field that the operator masks by its name, given its key or its path with dots.
-pub type MaskedFields<'m> = &'m dyn Fn(&str) -> Option<&'static str>;
-
 /// What an event is about.
 struct Object {
     kind: String,
@@ -83,46 +81,29 @@ struct SentResource {
     service: String,
 }
 
-/// The most that [`normalize`] writes for a request of this length. It allocates up to twice as much.
-pub fn normalized_bytes_max(request_bytes: usize) -> usize {
-    8 * request_bytes + 4_096
+/// Finds the changes to the events of one request.
+#[derive(Default)]
+pub(super) struct EventNormalizer<'a> {
+    /// The resource of the previous record, and the message that it was read from.
+    resource: SentResource,
+    envelope: &'a [u8],
 }
 
-/// The working memory of [`normalize`] besides its output: one body as a tree of values, and one resource.
-pub fn working_bytes(validation: &Validation) -> u64 {
-    2 * validation.decoding_bytes + validation.head_bytes
-}
-
-/// Rewrites the events in an OTLP request of logs that `validation` is about. `None` if nothing changes.
-///
-/// # Errors
-/// [`EditError::TooLong`] if the result would exceed [`normalized_bytes_max`].
-pub fn normalize(
-    request: &[u8],
-    validation: &Validation,
-    limits: &RecordLimits,
-    masked: MaskedFields<'_>,
-) -> Result<Option<Vec<u8>>, EditError> {
-    let mut rejected = validation.rejected.iter().peekable();
-    let mut resource = SentResource::default();
-    let mut resource_message: &[u8] = &[];
-    let mut is_changed = false;
-    let normalized = rewrite(Signal::Logs, request, normalized_bytes_max(request.len()), &mut |record, changes| {
-        if rejected.next_if(|rejection| rejection.ordinal as usize == record.ordinal).is_some() {
-            return Verdict::Keep;
+impl<'a> EventNormalizer<'a> {
+    /// Fills in the changes to a record, if it is an event.
+    pub(super) fn change(
+        &mut self,
+        record: SentRecord<'a>,
+        limits: &RecordLimits,
+        masked: MaskedFields<'_>,
+        changes: &mut Changes<'a>,
+    ) {
+        if !std::ptr::eq(record.envelope, self.envelope) {
+            self.envelope = record.envelope;
+            self.resource = SentResource::new(record);
         }
-        if !std::ptr::eq(record.envelope, resource_message) {
-            resource_message = record.envelope;
-            resource = SentResource::new(record);
-        }
-        normalize_record(record, &resource, limits, masked, changes);
-        if !changes.fit(record) {
-            changes.clear();
-        }
-        is_changed |= !changes.is_empty();
-        Verdict::Keep
-    })?;
-    Ok(is_changed.then_some(normalized))
+        normalize_record(record, &self.resource, limits, masked, changes);
+    }
 }
 
 impl SentResource {

@@ -1,4 +1,4 @@
-//! Threads that a query may share its work with, provided by the caller.
+//! Threads that a query, a seal or a merge may share its work with, provided by the caller.
 
 /// Threads that are free for a moment.
 pub trait WorkerThreads: Sync {

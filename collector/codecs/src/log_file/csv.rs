@@ -1,0 +1,181 @@
+//! Files of comma-separated values with a header. Each row becomes a JSON object, and is then read like any line of JSON.
+//!
+//! Always true:
+//! - only the file's name says that it may be a table, and only its first row says that it has a header;
+//! - values stay strings, so `0042` keeps its zeros. An empty one is left out.
+
+use super::FileSettings;
+use super::entry::Entry;
+use crate::limits::{FLATTENED_KEY_BYTES_MAX, TRANSLATED_ATTRIBUTES_MAX};
+use basics::Timestamp;
+use csv_core::{ReadFieldResult, Reader, ReaderBuilder};
+use log_parser::layout::{Doubt, TimeGuesser};
+use log_parser::time_format::ShownTime;
+use log_parser::{is_level_key, is_time_key, level};
+use model::{MESSAGE_KEYS, Value, Zone};
+use std::collections::BTreeSet;
+
+/// Excel writes semicolons where the comma is the decimal mark.
+const DELIMITERS: [u8; 3] = *b"\t;,";
+/// No time is longer.
+const TIME_BYTES_MAX: usize = 64;
+
+/// The header of a file.
+#[derive(Debug)]
+pub(super) struct Table {
+    pub(super) delimiter: u8,
+    reader: Reader,
+    names: Vec<String>,
+    /// The column of the time, once a row has shown it.
+    time_column: Option<usize>,
+    guesser: TimeGuesser,
+    /// Set if no column has a usual name.
+    header_doubt: Option<Doubt>,
+    has_rows: bool,
+}
+
+impl Table {
+    /// Reads the first line of a file; `None` if it is no header, as in PostgreSQL's `csvlog`.
+    pub(super) fn from_header(line: &str) -> Option<Table> {
+        let line = line.trim_start_matches('\u{feff}');
+        let delimiter =
+            DELIMITERS.into_iter().max_by_key(|mark| memchr::memchr_iter(*mark, line.as_bytes()).count())?;
+        let mut reader = ReaderBuilder::new().delimiter(delimiter).build();
+        let mut names: Vec<String> = values(&mut reader, line).iter().map(|name| name.trim().to_owned()).collect();
+        let is_name = |name: &String| {
+            let is_data = name.starts_with(|first: char| first.is_ascii_digit() || matches!(first, '{' | '['));
+            !is_data && !name.contains(':') && name.len() <= FLATTENED_KEY_BYTES_MAX
+        };
+        let named_count = names.iter().filter(|name| !name.is_empty()).count();
+        if named_count < 2 || names.len() > TRANSLATED_ATTRIBUTES_MAX || !names.iter().all(is_name) {
+            return None;
+        }
+        let mut seen = BTreeSet::new();
+        for (index, name) in names.iter_mut().enumerate() {
+            if name.is_empty() || !seen.insert(name.clone()) {
+                *name = unnamed(index);
+            }
+        }
+        let is_usual = |name: String| is_time_key(&name) || is_level_key(&name) || MESSAGE_KEYS.contains(&&*name);
+        let header_doubt = (!names.iter().map(|name| name.to_lowercase()).any(is_usual)).then_some(Doubt::Header);
+        Some(Table {
+            delimiter,
+            reader,
+            names,
+            time_column: None,
+            guesser: TimeGuesser::default(),
+            header_doubt,
+            has_rows: false,
+        })
+    }
+
+    /// A first row without a time, above rows that have one, is certainly the header.
+    pub(super) fn doubts(&self) -> Vec<&Doubt> {
+        let mut doubts = Vec::from_iter(self.guesser.doubt());
+        if self.has_rows && self.time_column.is_none() {
+            doubts.extend(&self.header_doubt);
+        }
+        doubts
+    }
+
+    /// Reads a row. `zone` is that of times that name none, and `written` is when the file was last written.
+    pub(super) fn open(&mut self, row: &str, settings: &FileSettings, zone: Zone, written: Timestamp) -> Entry {
+        let values = values(&mut self.reader, row);
+        self.has_rows = true;
+        // The names of further columns could make the object a hundred times as long as the row.
+        if values.len() > TRANSLATED_ATTRIBUTES_MAX {
+            return Entry { text: row.trim_end().to_owned(), ..Entry::default() };
+        }
+        let time = self.time(&values, settings, written).map(|time| time.moment(zone, written));
+        let severity = self.severity(&values);
+        let mut members = Vec::new();
+        for (index, value) in values.into_iter().enumerate().filter(|(_, value)| !value.is_empty()) {
+            let name = self.names.get(index).cloned().unwrap_or_else(|| unnamed(index));
+            members.push((name.into(), Value::Str(value.into())));
+        }
+        let mut text = String::new();
+        if !members.is_empty() {
+            Value::Map(members).plain_text(&mut text);
+        }
+        Entry { text, time, severity, ..Entry::default() }
+    }
+
+    /// The time in a column with a usual name, or else in the first one that has a date and a time of day.
+    fn time(&mut self, values: &[String], settings: &FileSettings, written: Timestamp) -> Option<ShownTime> {
+        if let Some(column) = self.time_column {
+            return self.time_in(column, values, settings, written);
+        }
+        let mut columns: Vec<usize> = (0..self.names.len()).collect();
+        columns.sort_by_key(|column| !self.is_named(*column, is_time_key));
+        for column in columns {
+            // A bare number in another column is more likely an id than a time.
+            let may_be_time =
+                self.is_named(column, is_time_key) || values.get(column).is_some_and(|value| value.contains(':'));
+            if may_be_time && let Some(time) = self.time_in(column, values, settings, written) {
+                self.time_column = Some(column);
+                return Some(time);
+            }
+        }
+        None
+    }
+
+    /// A time of day takes its date from the column before it.
+    fn time_in(
+        &mut self,
+        column: usize,
+        values: &[String],
+        settings: &FileSettings,
+        written: Timestamp,
+    ) -> Option<ShownTime> {
+        let value = values.get(column).map(|value| value.trim()).filter(|value| value.len() <= TIME_BYTES_MAX)?;
+        let is_clock = value.find(':').is_some_and(|colon| colon <= 2);
+        let date = if is_clock { values.get(column.checked_sub(1)?)?.trim() } else { "" };
+        let text = format!("{date} {value}");
+        let text = Some(text.trim_start()).filter(|text| text.len() <= TIME_BYTES_MAX)?;
+        let time = match &settings.time_format {
+            Some(format) => format.read(text, written).map(|(time, _)| time),
+            None => self.guesser.read(text, written),
+        };
+        time.filter(|time| time.has_date)
+    }
+
+    /// Without a column of a usual name, the level is a value such as `ERROR`.
+    fn severity(&self, values: &[String]) -> Option<u8> {
+        if (0..self.names.len()).any(|column| self.is_named(column, is_level_key)) {
+            return None;
+        }
+        let is_capitalised = |value: &&String| value.len() > 1 && value.bytes().all(|byte| byte.is_ascii_uppercase());
+        values.iter().filter(is_capitalised).find_map(|value| level::from_text(value))
+    }
+
+    fn is_named(&self, column: usize, is_key: fn(&str) -> bool) -> bool {
+        self.names.get(column).is_some_and(|name| is_key(name))
+    }
+}
+
+/// The name of a column that the header leaves out or repeats.
+fn unnamed(index: usize) -> String {
+    format!("column_{}", index + 1)
+}
+
+fn values(reader: &mut Reader, row: &str) -> Vec<String> {
+    reader.reset();
+    let mut values = Vec::new();
+    let mut input = row.trim_end_matches(['\r', '\n']).as_bytes();
+    // The reader needs room for a further byte before it sees the end of its input.
+    let mut buffer = vec![0; input.len() + 1];
+    let mut length = 0;
+    loop {
+        let (result, read, written) = reader.read_field(input, buffer.get_mut(length..).unwrap_or_default());
+        input = input.get(read..).unwrap_or_default();
+        length += written;
+        match result {
+            ReadFieldResult::InputEmpty => {}
+            ReadFieldResult::Field { .. } => {
+                values.push(String::from_utf8_lossy(buffer.get(..length).unwrap_or_default()).into_owned());
+                length = 0;
+            }
+            ReadFieldResult::OutputFull | ReadFieldResult::End => return values,
+        }
+    }
+}

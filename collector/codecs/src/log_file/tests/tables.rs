@@ -1,0 +1,68 @@
+//! CSV files.
+
+use super::*;
+
+#[track_caller]
+fn check_table(name: &str, text: &str, want: &[&str]) {
+    for step in [1, 7, text.len()] {
+        assert_eq!(read(&format!("/var/log/{name}"), text, step), want, "in steps of {step}");
+    }
+}
+
+#[test]
+fn each_row_is_a_record_with_its_fields_however_the_file_was_saved() {
+    let rows = [
+        "time,level,id,message",
+        "2027-01-15 16:59:00,ERROR,0042,\"no card; say \"\"why\"\"\"",
+        "2027-01-15 16:59:01,INFO,,결제",
+    ];
+    let want = [
+        r#"07:59:00Z error {shop} {"time":"2027-01-15 16:59:00","level":"ERROR","id":"0042","message":"no card; say \"why\""}"#,
+        r#"07:59:01Z info {shop} {"time":"2027-01-15 16:59:01","level":"INFO","message":"결제"}"#,
+    ];
+    let plain = |name: &str, text: String| {
+        let records = read(&format!("/var/log/{name}"), &text, 7);
+        let bare: Vec<_> = records.iter().map(|record| record.split(" {log.file").next().unwrap()).collect();
+        assert_eq!(bare, want, "{text:?}");
+    };
+    plain("shop.csv", rows.join("\n"));
+    plain("shop.csv", format!("\u{feff}{}\r\n\r\n", rows.join("\r\n")));
+    plain("shop.csv", rows.join("\n").replace(',', ";"));
+    plain("shop.tsv", rows.join("\n").replace(',', "\t"));
+}
+
+#[test]
+fn a_quoted_value_may_have_lines_and_no_column_is_lost() {
+    check_table(
+        "shop.csv",
+        "Date,Time,Text,Text\n2027-01-15,16:59:00,\"first\n2027-01-15,16:59:01,second\",again,more\n",
+        &[
+            r#"07:59:00Z {shop} {"Date":"2027-01-15","Time":"16:59:00","Text":"first\n2027-01-15,16:59:01,second","column_4":"again","column_5":"more"}"#,
+        ],
+    );
+}
+
+#[test]
+fn a_file_without_a_header_is_read_as_lines() {
+    let line = "2027-01-15 16:59:00,kim,paid";
+    check_table("shop.csv", &format!("{line}\n"), &[&format!("07:59:00Z {{shop}} {line}")]);
+}
+
+#[test]
+fn a_stray_quote_between_tabs_takes_no_further_row() {
+    assert_eq!(read("/shop.tsv", "level\tmessage\nINFO\t\"open\nERROR\tnext\n", 7).len(), 2);
+    assert_eq!(read("/shop.csv.2.gz", "level,message\nINFO,a\n", 7).len(), 1);
+    assert_eq!(read("/export.csv.log", "level,message\nINFO,a\n", 7).len(), 2);
+}
+
+#[test]
+fn a_header_that_may_be_a_record_and_a_date_with_two_readings_are_named() {
+    let doubts = |text: &str| {
+        let mut file = LogFile::new(Origin::new("/a.csv", None, Vec::new()), FileSettings::in_zone(SEOUL), None, 0);
+        file.push(text.as_bytes(), &mut builder());
+        file.take_counts().doubts.iter().map(|(_, doubt)| doubt.to_string()).collect::<String>()
+    };
+    assert!(doubts("alice,login,ok\nbob,login,ok\n").contains("--record-start"));
+    assert!(doubts("when,who\n03/04/2026 10:00:00,kim\n").contains("--time-format"));
+    assert_eq!(doubts("when,who\n2026-03-04 10:00:00,kim\n") + &doubts("Level,who\nINFO,kim\n"), "");
+}
