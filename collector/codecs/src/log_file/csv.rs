@@ -6,6 +6,7 @@
 
 use super::FileSettings;
 use super::entry::Entry;
+use super::framing::Cell;
 use crate::limits::{FLATTENED_KEY_BYTES_MAX, TRANSLATED_ATTRIBUTES_MAX};
 use basics::Timestamp;
 use csv_core::{ReadFieldResult, Reader, ReaderBuilder};
@@ -32,6 +33,8 @@ pub(super) struct Table {
     /// Set if no column has a usual name.
     header_doubt: Option<Doubt>,
     has_rows: bool,
+    /// At most one of each kind.
+    row_doubts: Vec<Doubt>,
 }
 
 impl Table {
@@ -66,12 +69,13 @@ impl Table {
             guesser: TimeGuesser::default(),
             header_doubt,
             has_rows: false,
+            row_doubts: Vec::new(),
         })
     }
 
     /// A first row without a time, above rows that have one, is certainly the header.
     pub(super) fn doubts(&self) -> Vec<&Doubt> {
-        let mut doubts = Vec::from_iter(self.guesser.doubt());
+        let mut doubts = Vec::from_iter(self.row_doubts.iter().chain(self.guesser.doubt()));
         if self.has_rows && self.time_column.is_none() {
             doubts.extend(&self.header_doubt);
         }
@@ -80,8 +84,19 @@ impl Table {
 
     /// Reads a row. `zone` is that of times that name none, and `written` is when the file was last written.
     pub(super) fn open(&mut self, row: &str, settings: &FileSettings, zone: Zone, written: Timestamp) -> Entry {
-        let values = values(&mut self.reader, row);
         self.has_rows = true;
+        let row = row.trim_end_matches(['\r', '\n']);
+        let values = if is_well_quoted(row, self.delimiter) {
+            values(&mut self.reader, row)
+        } else if row.contains('\n') {
+            if !self.row_doubts.contains(&Doubt::Quote) {
+                self.row_doubts.push(Doubt::Quote);
+            }
+            return Entry { text: row.to_owned(), ..Entry::default() };
+        } else {
+            // Its writer quotes nothing, so the quotes are text.
+            row.split(char::from(self.delimiter)).map(str::to_owned).collect()
+        };
         // The names of further columns could make the object a hundred times as long as the row.
         if values.len() > TRANSLATED_ATTRIBUTES_MAX {
             return Entry { text: row.trim_end().to_owned(), ..Entry::default() };
@@ -103,54 +118,73 @@ impl Table {
     /// The time in a column with a usual name, or else in the first one that has a date and a time of day.
     fn time(&mut self, values: &[String], settings: &FileSettings, written: Timestamp) -> Option<ShownTime> {
         if let Some(column) = self.time_column {
-            return self.time_in(column, values, settings, written);
+            return time_in(column, values, settings, written, &mut self.guesser);
         }
-        let mut columns: Vec<usize> = (0..self.names.len()).collect();
-        columns.sort_by_key(|column| !self.is_named(*column, is_time_key));
-        for column in columns {
-            // A bare number in another column is more likely an id than a time.
-            let may_be_time =
-                self.is_named(column, is_time_key) || values.get(column).is_some_and(|value| value.contains(':'));
-            if may_be_time && let Some(time) = self.time_in(column, values, settings, written) {
-                self.time_column = Some(column);
-                return Some(time);
-            }
+        let is_usual = |name: &str| is_time_key(name) || is_time_key(&name.to_lowercase());
+        let mut columns: Vec<(usize, String)> = self.names.iter().cloned().enumerate().collect();
+        columns.sort_by_key(|(_, name)| !is_usual(name));
+        // A bare number in another column is more likely an id than a time.
+        columns.retain(|(column, name)| is_usual(name) || values.get(*column).is_some_and(|value| value.contains(':')));
+        columns
+            .retain(|(column, _)| time_in(*column, values, settings, written, &mut TimeGuesser::default()).is_some());
+        let (column, chosen) = columns.first().cloned()?;
+        if let Some((_, other)) = columns.get(1)
+            && !is_usual(&chosen)
+        {
+            self.row_doubts.push(Doubt::TimeColumn { chosen, other: other.clone() });
         }
-        None
+        self.time_column = Some(column);
+        time_in(column, values, settings, written, &mut self.guesser)
     }
 
-    /// A time of day takes its date from the column before it.
-    fn time_in(
-        &mut self,
-        column: usize,
-        values: &[String],
-        settings: &FileSettings,
-        written: Timestamp,
-    ) -> Option<ShownTime> {
-        let value = values.get(column).map(|value| value.trim()).filter(|value| value.len() <= TIME_BYTES_MAX)?;
-        let is_clock = value.find(':').is_some_and(|colon| colon <= 2);
-        let date = if is_clock { values.get(column.checked_sub(1)?)?.trim() } else { "" };
-        let text = format!("{date} {value}");
-        let text = Some(text.trim_start()).filter(|text| text.len() <= TIME_BYTES_MAX)?;
-        let time = match &settings.time_format {
-            Some(format) => format.read(text, written).map(|(time, _)| time),
-            None => self.guesser.read(text, written),
-        };
-        time.filter(|time| time.has_date)
-    }
-
-    /// Without a column of a usual name, the level is a value such as `ERROR`.
+    /// Without a column of a usual name, the level is a value such as `ERROR` or `경고`.
     fn severity(&self, values: &[String]) -> Option<u8> {
         if (0..self.names.len()).any(|column| self.is_named(column, is_level_key)) {
             return None;
         }
-        let is_capitalised = |value: &&String| value.len() > 1 && value.bytes().all(|byte| byte.is_ascii_uppercase());
+        let is_capitalised = |value: &&String| {
+            value.len() > 1 && value.bytes().all(|byte| byte.is_ascii_uppercase() || !byte.is_ascii())
+        };
         values.iter().filter(is_capitalised).find_map(|value| level::from_text(value))
     }
 
     fn is_named(&self, column: usize, is_key: fn(&str) -> bool) -> bool {
         self.names.get(column).is_some_and(|name| is_key(name))
     }
+}
+
+/// A time of day takes its date from the column before it.
+fn time_in(
+    column: usize,
+    values: &[String],
+    settings: &FileSettings,
+    written: Timestamp,
+    guesser: &mut TimeGuesser,
+) -> Option<ShownTime> {
+    let value = values.get(column).map(|value| value.trim()).filter(|value| value.len() <= TIME_BYTES_MAX)?;
+    let is_clock = value.find(':').is_some_and(|colon| colon <= 2);
+    let date = if is_clock { values.get(column.checked_sub(1)?)?.trim() } else { "" };
+    let text = format!("{date} {value}");
+    let text = Some(text.trim_start()).filter(|text| text.len() <= TIME_BYTES_MAX)?;
+    let time = match &settings.time_format {
+        Some(format) => format.read(text, written).map(|(time, _)| time),
+        None => guesser.read(text, written),
+    };
+    time.filter(|time| time.has_date)
+}
+
+/// False if a value begins with a quote, but does not end with the one that closes it.
+fn is_well_quoted(row: &str, delimiter: u8) -> bool {
+    let mut cell = Cell::Open;
+    let mut is_after_quote = false;
+    for byte in row.bytes() {
+        if is_after_quote && byte != b'"' && byte != delimiter {
+            return false;
+        }
+        is_after_quote = cell == Cell::Quoted && byte == b'"';
+        cell = cell.after(byte, delimiter);
+    }
+    cell != Cell::Quoted
 }
 
 /// The name of a column that the header leaves out or repeats.

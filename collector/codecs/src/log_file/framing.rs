@@ -1,5 +1,5 @@
 //! Finds where the next line of a file ends. In a file that is a JSON array of objects, each object counts as one line.
-//! In a table, a line break within quotes does not end its row, unless tabs separate the values.
+//! In a table, a line break within quotes does not end its row.
 
 /// UTF-8's byte order mark.
 const MARK_BYTES: [u8; 3] = [0xef, 0xbb, 0xbf];
@@ -41,6 +41,18 @@ pub(super) enum Cell {
     Open,
     Bare,
     Quoted,
+}
+
+impl Cell {
+    pub(super) fn after(self, byte: u8, delimiter: u8) -> Cell {
+        match self {
+            Cell::Quoted if byte == b'"' => Cell::Open,
+            Cell::Quoted => Cell::Quoted,
+            Cell::Open if byte == b'"' => Cell::Quoted,
+            Cell::Open | Cell::Bare if byte == delimiter || byte == b'\n' => Cell::Open,
+            Cell::Open | Cell::Bare => Cell::Bare,
+        }
+    }
 }
 
 impl Framing {
@@ -85,15 +97,7 @@ impl Framing {
         let is_break = byte == b'\n';
         match self {
             Framing::Table { delimiter, cell } => {
-                let next = match cell {
-                    // Most writers of tabs quote nothing, so a value may just begin with a quote.
-                    Cell::Quoted if is_break && delimiter == b'\t' => Cell::Open,
-                    Cell::Quoted if byte == b'"' => Cell::Open,
-                    Cell::Quoted => Cell::Quoted,
-                    Cell::Open if byte == b'"' => Cell::Quoted,
-                    Cell::Open | Cell::Bare if byte == delimiter || is_break => Cell::Open,
-                    Cell::Open | Cell::Bare => Cell::Bare,
-                };
+                let next = cell.after(byte, delimiter);
                 (Framing::Table { delimiter, cell: next }, is_break && next == Cell::Open)
             }
             Framing::Start | Framing::AfterArray | Framing::BetweenObjects if byte == b'[' => {

@@ -104,10 +104,7 @@ fn the_new_format_keeps_its_structured_data() {
 
 #[test]
 fn a_line_outranks_the_priority_that_everything_gets() {
-    check(
-        r#"<14>{"level":"error"}"#,
-        r#"error {syslog 10.0.0.9} {"level":"error"} {syslog.severity=info}"#,
-    );
+    check(r#"<14>{"level":"error"}"#, r#"error {syslog 10.0.0.9} {"level":"error"} {syslog.severity=info}"#);
     check(r#"<12>{"level":"error"}"#, r#"warn {syslog 10.0.0.9} {"level":"error"}"#);
     let line = r#"10.0.0.7:5000 [15/Jan/2027:07:59:00.123] in web/<NOSRV> 0/-1/-1/-1/3 503 217 - - SC-- 1/1/0/0/0 0/0 "GET /a?b HTTP/1.1""#;
     let fields = "syslog.severity=info syslog.facility=local0 status:503 bytes:217 duration_ms:3 method=GET path=/a query=b protocol=HTTP/1.1 remote_addr=10.0.0.7 \

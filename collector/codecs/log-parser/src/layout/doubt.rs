@@ -35,6 +35,15 @@ pub enum Doubt {
     Letters,
     /// The first row of a table has no usual name of a column.
     Header,
+    /// A value of a table begins with a quote that does not end as it should, and has taken further lines.
+    Quote,
+    /// Several columns of a table have a time, and none has a usual name.
+    TimeColumn {
+        /// The name of the column in use.
+        chosen: String,
+        /// That of another one.
+        other: String,
+    },
 }
 
 impl fmt::Display for Doubt {
@@ -52,6 +61,15 @@ impl fmt::Display for Doubt {
                 out,
                 "the first row is read as the names of the columns, but it may be a record; \
                  to store each row as a line, pass --record-start ^"
+            ),
+            Doubt::Quote => write!(
+                out,
+                "a value has no closing quote, so several rows are stored as one record of text; \
+                 to store each row as a line, pass --record-start ^"
+            ),
+            Doubt::TimeColumn { chosen, other } => write!(
+                out,
+                "the time is read from the column {chosen:?}, but {other:?} fits too; decide by naming one of them time"
             ),
             Doubt::Letters => write!(
                 out,

@@ -49,20 +49,33 @@ fn a_file_without_a_header_is_read_as_lines() {
 }
 
 #[test]
-fn a_stray_quote_between_tabs_takes_no_further_row() {
-    assert_eq!(read("/shop.tsv", "level\tmessage\nINFO\t\"open\nERROR\tnext\n", 7).len(), 2);
+fn quotes_are_kept_where_they_are_text_and_korean_levels_are_read() {
+    check_table(
+        "shop.tsv",
+        "레벨\t메시지\n경고\t\"GET /\" slow\n정보\t\"a\nb\"\n",
+        &[r#"warn {shop} {"레벨":"경고","메시지":"\"GET /\" slow"}"#, r#"info {shop} {"레벨":"정보","메시지":"a\nb"}"#],
+    );
+}
+
+#[test]
+fn only_the_last_extension_makes_a_table() {
     assert_eq!(read("/shop.csv.2.gz", "level,message\nINFO,a\n", 7).len(), 1);
     assert_eq!(read("/export.csv.log", "level,message\nINFO,a\n", 7).len(), 2);
 }
 
 #[test]
-fn a_header_that_may_be_a_record_and_a_date_with_two_readings_are_named() {
+fn each_guess_about_a_table_is_named() {
     let doubts = |text: &str| {
         let mut file = LogFile::new(Origin::new("/a.csv", None, Vec::new()), FileSettings::in_zone(SEOUL), None, 0);
         file.push(text.as_bytes(), &mut builder());
+        file.finish(&mut builder());
         file.take_counts().doubts.iter().map(|(_, doubt)| doubt.to_string()).collect::<String>()
     };
     assert!(doubts("alice,login,ok\nbob,login,ok\n").contains("--record-start"));
+    assert!(doubts("level,message\nINFO,\"oops\nERROR,b\n").contains("no closing quote"));
+    let two_times = "Due,Created\n2026-03-04 10:00:00,2026-03-01 09:00:00\n";
+    assert!(doubts(two_times).contains(r#"column "Due", but "Created" fits too"#));
+    assert_eq!(doubts(&two_times.replace("Created", "Time")), "");
     assert!(doubts("when,who\n03/04/2026 10:00:00,kim\n").contains("--time-format"));
     assert_eq!(doubts("when,who\n2026-03-04 10:00:00,kim\n") + &doubts("Level,who\nINFO,kim\n"), "");
 }
