@@ -395,6 +395,13 @@ fn a_file_of_otlp_requests_is_sent_as_it_is() {
     assert_eq!(found(&process, "service=cart", 1)[0]["body"], "paid");
     assert!(!doctor(&process, dir.path()).contains("no telemetry"));
 
+    let mut sender = Sender::start(&process, dir.path(), "-");
+    let piped = format!("{logs:#}\n{metrics}\n").replace("paid", "piped");
+    sender.0.stdin.take().unwrap().write_all(piped.as_bytes()).unwrap();
+    let (_, printed) = sender.end(dir.path());
+    assert!(printed.contains("Sent 2 records from 2 OTLP requests."), "{printed}");
+    assert_eq!(found(&process, "service=cart piped", 1)[0]["body"], "piped");
+
     fs::write(dir.path().join("cut.json"), format!("{metrics}\n{{\"resourceMetrics\":[")).unwrap();
     let (code, printed) = Sender::start(&process, dir.path(), "cut.json").end(dir.path());
     assert!(code == 65 && printed.contains("cannot read") && printed.contains("Sent 1 record"), "{printed}");

@@ -77,6 +77,8 @@ pub struct LogFile {
     columns: w3c::Columns,
     /// Set once the header of a table is read.
     table: Option<Box<csv::Table>>,
+    /// Where such a header may begin.
+    header_offset: u64,
     fallback: Fallback,
     timed_lines: u64,
     reader: LineReader,
@@ -213,6 +215,7 @@ impl LogFile {
             stamps: kubectl::Stamps::default(),
             columns: w3c::Columns::default(),
             table: None,
+            header_offset: 0,
             fallback: Fallback::Unknown,
             timed_lines: 0,
             reader: LineReader::default(),
@@ -226,7 +229,8 @@ impl LogFile {
     pub fn learn(&mut self, head: &[u8], written: Timestamp) {
         if self.unfinished.1 > 0 {
             self.framing = Framing::from_head(head);
-            self.read_header(whole_lines(head).next().unwrap_or_default());
+            let header = whole_lines(head).find(|line| !csv::is_separator_hint(line));
+            self.read_header(header.unwrap_or_default());
         }
         self.learn_layouts(head, written);
     }
@@ -241,7 +245,12 @@ impl LogFile {
 
     fn header_table(&self, line: &[u8]) -> Option<csv::Table> {
         let may_be_table = self.origin.may_be_table && self.settings.record_start.is_none() && !self.framing.is_array();
-        may_be_table.then(|| csv::Table::from_header(&self.settings.decode(line).0))?
+        if !may_be_table {
+            return None;
+        }
+        let table = csv::Table::from_header(&self.settings.decode(line).0)?;
+        // Any sentence with a comma has the form of a header, so a pipe needs the usual names.
+        (!self.origin.path().is_empty() || table.has_usual_header()).then_some(table)
     }
 
     fn learn_layouts(&mut self, head: &[u8], written: Timestamp) {
@@ -453,7 +462,9 @@ impl LogFile {
         let written = self.modified.unwrap_or(out.now());
         let bytes = buffer.get(..length).unwrap_or_default();
         let (line, mut has_replaced) = self.settings.decode(bytes);
-        if offset == 0 && piece == Piece::WHOLE {
+        if offset == 0 && self.origin.may_be_table && csv::is_separator_hint(bytes) {
+            self.header_offset = length as u64;
+        } else if offset == self.header_offset && piece == Piece::WHOLE {
             self.read_header(bytes);
         }
         let entry = self.open_framed(&line, offset, piece, written);
@@ -496,10 +507,13 @@ impl LogFile {
     /// Opens a line, which may be an element of an array or a row of a table. `None` if it only frames the others.
     fn open_framed(&mut self, line: &str, offset: u64, piece: Piece, written: Timestamp) -> Option<Entry> {
         let zone = self.zone();
+        if offset < self.header_offset {
+            return None;
+        }
         if let Some(table) = &mut self.table
             && piece == Piece::WHOLE
         {
-            return (offset > 0).then(|| table.open(line, &self.settings, zone, written));
+            return (offset > self.header_offset).then(|| table.open(line, &self.settings, zone, written));
         }
         if self.framing.is_array() && !piece.has_earlier {
             let element = Some(framing::element(line)).filter(|element| !element.is_empty())?;

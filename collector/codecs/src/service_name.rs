@@ -4,6 +4,7 @@
 //! Any other digits or words may tell two services apart, so they stay.
 
 use chrono::NaiveDate;
+use std::ops::RangeInclusive;
 
 /// What follows the name of a log file, in any order and number.
 const EXTENSIONS: [&str; 14] =
@@ -31,6 +32,8 @@ const FILE_KINDS: [&str; 7] = ["access", "error", "stdout", "stderr", "debug", "
 const ROTATION_WORDS: [&str; 11] =
     ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun", "INFO", "WARNING", "ERROR", "FATAL"];
 const SEPARATORS: [char; 3] = ['-', '_', '.'];
+/// The years that two digits in the name of a log file can mean.
+const SHORT_YEARS: RangeInclusive<u8> = 20..=39;
 
 /// `shop` for `shop.log`, `shop-2026-12-29.log.gz` and `shop/error.log.1`. An empty path is a pipe's.
 pub(crate) fn from_path(path: &str) -> &str {
@@ -61,7 +64,7 @@ pub(crate) fn from_index(index: &str) -> &str {
 }
 
 fn without_extensions(file: &str) -> &str {
-    let mut name = without_date(without_rotation(file));
+    let mut name = without_short_date(without_date(without_rotation(file)));
     while let Some((before, last)) = name.rsplit_once('.') {
         // In `10.0.0.7` and `shop-1.2` the last number is no counter.
         let is_counter = last.len() <= 3 && is_number(last) && !before.ends_with(|end: char| end.is_ascii_digit());
@@ -88,7 +91,7 @@ fn without_rotation(file: &str) -> &str {
 }
 
 fn is_extension(word: &str) -> bool {
-    EXTENSIONS.contains(&word)
+    EXTENSIONS.iter().any(|extension| extension.eq_ignore_ascii_case(word))
 }
 
 /// Cuts a name before a date that only numbers and extensions follow.
@@ -112,13 +115,45 @@ fn without_date(name: &str) -> &str {
     name
 }
 
+/// Cuts a name before `26-12-31`, `31-12-26` or `261231`, if only numbers and extensions follow.
+fn without_short_date(name: &str) -> &str {
+    for (start, _) in name.match_indices(SEPARATORS) {
+        let (before, suffix) = name.split_at(start);
+        let words: Vec<&str> = suffix.split(SEPARATORS).skip(1).collect();
+        // In `node-10-26-12-31` the numbers are an address.
+        let follows_number = before.rsplit(SEPARATORS).next().is_some_and(is_number);
+        let is_suffix = words.iter().all(|word| is_number(word) || is_extension(word));
+        if !follows_number && is_suffix && begins_with_short_date(&words) {
+            return before;
+        }
+    }
+    name
+}
+
+fn begins_with_short_date(words: &[&str]) -> bool {
+    let numbers = match words {
+        [compact, ..] if compact.len() == 6 => [0, 2, 4].map(|at| compact.get(at..at + 2).and_then(parse_two_digits)),
+        // A fourth number of two digits or more makes them an address.
+        [_, _, _, fourth, ..] if is_number(fourth) && fourth.len() > 1 => return false,
+        [first, second, third, ..] => [first, second, third].map(|word| parse_two_digits(word)),
+        _ => return false,
+    };
+    let [Some(first), Some(second), Some(third)] = numbers else { return false };
+    let is_separated = words.first().is_some_and(|word| word.len() == 2);
+    let is_year_last = is_separated && SHORT_YEARS.contains(&third) && is_day_and_month(first, second);
+    is_year_last || SHORT_YEARS.contains(&first) && matches!((second, third), (1..=12, 1..=31))
+}
+
+fn is_day_and_month(first: u8, second: u8) -> bool {
+    matches!((first, second), (1..=12, 1..=31) | (1..=31, 1..=12))
+}
+
 /// `shop` for `shop-12-31` and `shop-31-12`.
 fn without_day_and_month(text: &str) -> Option<&str> {
     let mut words = text.rsplitn(3, SEPARATORS);
     let second = parse_two_digits(words.next()?)?;
     let first = parse_two_digits(words.next()?)?;
-    let is_date = matches!((first, second), (1..=12, 1..=31) | (1..=31, 1..=12));
-    is_date.then(|| words.next().unwrap_or(""))
+    is_day_and_month(first, second).then(|| words.next().unwrap_or(""))
 }
 
 /// Reads a day or a month that is padded with a zero.

@@ -146,6 +146,52 @@ fn a_restart_while_the_live_file_is_absent_finishes_its_rotated_file() {
 }
 
 #[test]
+fn a_file_that_is_renamed_between_two_runs_goes_on_at_its_position() {
+    let dir = tempfile::tempdir().unwrap();
+    let process = start(dir.path(), "");
+    let mut writer = Writer { dir: dir.path(), count: 0 };
+    writer.write_to("app-running.log");
+    for name in ["app-done.log", "app-filed.log"] {
+        let sender = Sender::start(&process, dir.path(), "-f app-*.log");
+        writer.check(&process);
+        sender.stop(dir.path());
+        for earlier in ["app-running.log", "app-done.log"].into_iter().filter(|earlier| *earlier != name) {
+            fs::rename(dir.path().join(earlier), dir.path().join(name)).unwrap_or_default();
+        }
+        writer.write_to(name);
+    }
+    let sender = Sender::start(&process, dir.path(), "-f app-*.log");
+    writer.check(&process);
+    sender.stop(dir.path());
+    assert_eq!(balanced(&process).stored, writer.count as u64);
+    stopped_cleanly(process);
+}
+
+#[test]
+fn a_late_line_in_a_renamed_file_is_sent_once_across_a_restart() {
+    let dir = tempfile::tempdir().unwrap();
+    let process = start(dir.path(), "");
+    let mut writer = Writer { dir: dir.path(), count: 0 };
+    let follow = || Sender::start(&process, dir.path(), "-f app.log");
+    writer.write();
+    let sender = follow();
+    writer.check(&process);
+    writer.rotate(false);
+    writer.write();
+    writer.check(&process);
+    writer.write_to("app.log.1");
+    writer.check(&process);
+    sender.stop(dir.path());
+    writer.rotate(false);
+    writer.write();
+    let sender = follow();
+    writer.check(&process);
+    sender.stop(dir.path());
+    assert_eq!(balanced(&process).stored, writer.count as u64);
+    stopped_cleanly(process);
+}
+
+#[test]
 fn a_problem_that_returns_after_a_recovery_is_reported_again() {
     let dir = tempfile::tempdir().unwrap();
     let process = start(dir.path(), "");

@@ -105,6 +105,12 @@ pub fn is_goroutine(line: &str) -> bool {
     line.starts_with("goroutine ") && line.ends_with("]:")
 }
 
+/// True for the message with which Go's `net/http` reports a panic. `slog` passes it on as an ordinary record.
+#[inline]
+pub fn is_handler_panic(message: &str) -> bool {
+    message.starts_with("http: panic serving ") || message.starts_with("http2: panic serving ")
+}
+
 /// Reads a panic that a handler of Go has logged with its stack trace. `None` for a mere dump of goroutines.
 fn recovered_panic(text: &str, stack_start: usize) -> Option<Crash<'_>> {
     let (header, stack) = text.split_at_checked(stack_start)?;

@@ -104,6 +104,7 @@ fn around(line: &str, colon: usize, now: Timestamp) -> Option<HeaderTime> {
 
     let (start, year, month, day) = date_in(date_end.strip_suffix('T').unwrap_or(date_end), half.is_some(), now)?;
     is_header(line.get(..start)?, rest).then_some(())?;
+    let zone = zone.or_else(|| zone_before(line.get(..start)?));
     // Apache and `date` write the year last, after a weekday.
     let has_weekday = WEEKDAYS.iter().any(|name| line.get(..start).is_some_and(|text| text.trim_end().ends_with(name)));
     let last_year = rest.strip_prefix(' ').map(leading_digits).filter(|digits| has_weekday && digits.len() == 4);
@@ -118,6 +119,16 @@ fn around(line: &str, colon: usize, now: Timestamp) -> Option<HeaderTime> {
         None => latest_year(now, in_year)?,
     };
     Some(HeaderTime { shown, zone, bytes: (start, line.len() - rest.len()) })
+}
+
+/// The zone in monit's `[KST Jan  9 10:00:00]`, given the text before the date.
+fn zone_before(text: &str) -> Option<Zone> {
+    let name = text.strip_prefix('[')?.trim_end();
+    if name == "UTC" {
+        return Some(Zone::Utc);
+    }
+    let (_, hours) = ABBREVIATIONS.iter().find(|(names, _)| names.contains(&name))?;
+    Some(Zone::Fixed(hours * 3_600))
 }
 
 /// The latest of the times that `in_year` makes of a date without a year, unless it is still to come.

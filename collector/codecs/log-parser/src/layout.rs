@@ -48,6 +48,8 @@ pub struct Layout {
     /// At least half of the lines with a time have a level.
     has_levels: bool,
     is_mostly_untimed: bool,
+    /// Most times name no zone.
+    is_mostly_zoneless: bool,
     calendar: Calendar,
     /// The guesses that were made so far, one of each kind.
     doubts: Vec<Doubt>,
@@ -66,6 +68,7 @@ impl Layout {
             level: None,
             has_levels: false,
             is_mostly_untimed: false,
+            is_mostly_zoneless: false,
             calendar: Calendar::new(zone),
             doubts: Vec::new(),
         }
@@ -122,6 +125,9 @@ impl Layout {
     /// Derives the zone and the first date, given that the last line ahead was written at `modified`. `date` is the midnight of
     /// a date in the file's name, read as UTC.
     pub fn anchor(&mut self, modified: Timestamp, date: Option<Timestamp>) {
+        if date.is_none() && self.calendar.may_miss_a_day() {
+            self.note_doubt(Doubt::Days);
+        }
         self.calendar.anchor(modified, date);
     }
 
@@ -156,6 +162,12 @@ impl Layout {
         &self.doubts
     }
 
+    fn note_doubt(&mut self, doubt: Doubt) {
+        if self.doubts.iter().all(|known| std::mem::discriminant(known) != std::mem::discriminant(&doubt)) {
+            self.doubts.push(doubt);
+        }
+    }
+
     fn has_enough_lines(&self) -> bool {
         self.observed_lines >= LAYOUT_LINES
     }
@@ -166,8 +178,9 @@ impl Layout {
         }
         self.fit_if_due(written);
         let header = header(line);
-        if let Some((time, _)) = self.find_time(&header, written) {
-            return Some(time);
+        if let Some((time, around)) = self.find_time(&header, written) {
+            let begins_message = self.is_mostly_zoneless && ends_with_loose_offset(&header, around);
+            return Some(if begins_message { self.calendar.nearer_reading(time, written) } else { time });
         }
         // Another program may begin to write to the file at any line, as applications do in Tomcat's `catalina.out`.
         let may_begin_with_time = header.trim_start_matches('[').starts_with(|first: char| first.is_ascii_digit());
@@ -213,8 +226,9 @@ impl Layout {
         if !self.is_format_given {
             self.times = formats::choose(&self.candidates, &self.sample, written);
         }
-        let timed = self.sample.iter().filter(|header| self.find_time(header, written).is_some()).count();
-        self.is_mostly_untimed = self.sample.len() > timed * UNTIMED_LINES_PER_TIME_MAX;
+        let times: Vec<_> = self.sample.iter().filter_map(|header| Some(self.find_time(header, written)?.0)).collect();
+        self.is_mostly_untimed = self.sample.len() > times.len() * UNTIMED_LINES_PER_TIME_MAX;
+        self.is_mostly_zoneless = 2 * times.iter().filter(|time| time.zone.is_none()).count() >= times.len();
         let headers = self.sample.iter().map(String::as_str);
         let records: Vec<_> =
             headers.filter_map(|header| Some((header, self.surroundings(header, written)?))).collect();
@@ -222,9 +236,7 @@ impl Layout {
         let with_level = records.iter().filter(|(header, _)| plain::has_level(header)).count();
         self.has_levels = self.level.is_some() || 2 * with_level >= records.len().max(1);
         for doubt in doubt::find(self, written) {
-            if self.doubts.iter().all(|known| std::mem::discriminant(known) != std::mem::discriminant(&doubt)) {
-                self.doubts.push(doubt);
-            }
+            self.note_doubt(doubt);
         }
         if is_complete {
             self.sample = Vec::new();
@@ -280,6 +292,13 @@ impl TimeGuesser {
             Guess::Field(field) => field.read(text, now).map(|(time, _)| time),
         }
     }
+}
+
+/// True when a time ends with a number between spaces, which may begin the message: `12:46:42 -1000 won refunded`.
+fn ends_with_loose_offset(header: &str, around: Surroundings<'_>) -> bool {
+    let (through_time, after) = header.split_at(header.len() - around.after.len());
+    let before_digits = through_time.trim_end_matches(|digit: char| digit.is_ascii_digit());
+    (before_digits.ends_with(" -") || before_digits.ends_with(" +")) && after.starts_with(' ')
 }
 
 fn is_indented(line: &str) -> bool {

@@ -67,7 +67,8 @@ pub fn fill(batch: &mut DecodedRecords, bounds: &Bounds) {
     let rows = batch.severity.iter_mut().zip(&batch.body_kind).zip(&mut batch.stream).zip(times).zip(ids);
     for (row, ((((severity, kind), stream), (time, observed)), (trace_id, span_id))) in rows.enumerate() {
         let body = if matches!(kind, ValueKind::Str | ValueKind::Map) { batch.body.get(row) } else { "" };
-        let is_line = *severity == 0 || LineSyntax::new(body.as_bytes()) != LineSyntax::Plain;
+        let is_line =
+            *severity == 0 || LineSyntax::new(body.as_bytes()) != LineSyntax::Plain || crash::is_handler_panic(body);
         // A logging library names its logger. Without one, the severity is that of syslog, a label or an agent.
         let is_text = is_line || batch.streams.get(*stream as usize).is_some_and(|stream| stream.scope_name.is_empty());
         let mut severity_text = batch.severity_text.get(row);

@@ -3,9 +3,14 @@
 //! A header consists of numbers (dates, times, process ids), time zones, groups in brackets, separators and, after a
 //! time, pairs such as `trace_id=…`. The first word that is none of these must be the level, or the line has none. A word within a sentence is therefore never taken.
 
+use crate::header_time::leading_digits;
 use crate::level;
 use crate::limits::{LINE_HEADER_BYTES_MAX, LINE_HEADER_WORDS_MAX};
 use crate::names::Meaning;
+use memchr::memmem::Finder;
+use std::sync::LazyLock;
+
+static SEVERITY_LABEL: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new(", Severity: "));
 
 /// Passes the fields of a line to `show`.
 pub(crate) fn read(line: &str, show: &mut dyn FnMut(Meaning, &str)) {
@@ -17,7 +22,7 @@ pub(crate) fn read(line: &str, show: &mut dyn FnMut(Meaning, &str)) {
         has_shown = true;
         show(meaning, text);
     });
-    if !has_shown && let Some(name) = level_on_second_line(line) {
+    if !has_shown && let Some(name) = level_on_second_line(line).or_else(|| database_level(line)) {
         show(Meaning::Level, name);
     }
 }
@@ -69,6 +74,7 @@ fn read_header(line: &str, show: &mut dyn FnMut(Meaning, &str)) {
             let is_before_date = index == 0 && is_upper_case && starts_with_date(after.trim_start());
             if (is_labelled && (index == 0 || has_clock) || is_set_apart && has_clock || is_before_date)
                 && is_level(name)
+                && !is_trace_request(name, after)
             {
                 return show(Meaning::Level, name);
             }
@@ -84,6 +90,16 @@ fn read_header(line: &str, show: &mut dyn FnMut(Meaning, &str)) {
         rest = after;
         previous = word;
     }
+}
+
+/// True for `TRACE /orders 405` and `TRACE /orders HTTP/1.1`, in which the word is the method of a request.
+fn is_trace_request(word: &str, after: &str) -> bool {
+    if word != "TRACE" {
+        return false;
+    }
+    let mut words = after.split_ascii_whitespace();
+    let is_target = words.next().is_some_and(|target| target.starts_with(['/', '*']));
+    is_target && words.next().is_none_or(|next| next.starts_with("HTTP/") || level::status(next).is_some())
 }
 
 /// True when the header may have the escape sequences of a terminal.
@@ -232,4 +248,22 @@ fn level_on_second_line(text: &str) -> Option<&str> {
     let (first, second) = header.split_once('\n')?;
     let (name, _) = second.split_once(": ")?;
     (is_upper_case(name) && is_level(name) && has_time_of_day(first)).then_some(name)
+}
+
+/// The level of Oracle's `ORA-00600: …` on one of the first two lines, and of SQL Server's `Error: 18456, Severity: 14`.
+fn database_level(text: &str) -> Option<&'static str> {
+    let (header, _) = text.split_at(text.floor_char_boundary(LINE_HEADER_BYTES_MAX));
+    let mut lines = header.lines().take(2);
+    if lines.any(|line| matches!(line.as_bytes(), [b'O', b'R', b'A', b'-', b'0'..=b'9', _, _, _, _, b':', ..])) {
+        return Some("error");
+    }
+    let (before, after) = header.split_at(SEVERITY_LABEL.find(header.as_bytes())?);
+    if !before.trim_end_matches(|digit: char| digit.is_ascii_digit()).ends_with(" Error: ") {
+        return None;
+    }
+    match leading_digits(after.get(SEVERITY_LABEL.needle().len()..)?).parse::<u8>().ok()? {
+        0..=10 => Some("info"),
+        11..=19 => Some("error"),
+        _ => Some("fatal"),
+    }
 }

@@ -281,6 +281,11 @@ impl Reader {
         } else {
             self.header(line);
         }
+        self.crash(line);
+    }
+
+    /// Takes the exception of a text that reports a crash.
+    fn crash(&mut self, line: &str) {
         let Some(crash) = crash::find(line) else { return };
         if self.severity.offer(PLAIN.rank + HELD_BACK_RANK, || Some(Level::Error.lowest().0)) {
             self.severity_text.clear();
@@ -367,7 +372,8 @@ impl Reader {
             leading_pairs += usize::from(!has_bare_key);
             if let Some(name) = names::classify(key)
                 && !matches!(value, RawValue::Nothing)
-                && !name.meaning.is_only_a_clue()
+                && (!name.meaning.is_only_a_clue()
+                    || matches!(value, RawValue::Quoted(text) if crash::is_handler_panic(text)))
                 && let Some(index) = free.next()
             {
                 *index = Some((name, value));
@@ -408,6 +414,9 @@ impl Reader {
         let rank = source.rank + name.rank;
         self.clues.note(name.meaning);
         match (name.meaning, raw) {
+            (Meaning::Msg, Raw::Json(text) | Raw::Logfmt(text)) if crash::is_handler_panic(text) => {
+                self.with_buffer(|reader, buffer| reader.crash(raw.text(buffer).unwrap_or("")));
+            }
             (Meaning::Msg | Meaning::Process | Meaning::Message, _) => {}
             (Meaning::EcsVersion, _) => self.texts.is_ecs = true,
             (Meaning::KongLatency, _) => self.texts.is_of_kong = true,

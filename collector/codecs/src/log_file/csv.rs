@@ -1,7 +1,7 @@
 //! Files of comma-separated values with a header. Each row becomes a JSON object, and is then read like any line of JSON.
 //!
 //! Always true:
-//! - only the file's name says that it may be a table, and only its first row says that it has a header;
+//! - a file may be a table only by its name, and a pipe only by the names in its first row;
 //! - values stay strings, so `0042` keeps its zeros. An empty one is left out.
 
 use super::FileSettings;
@@ -18,6 +18,8 @@ use std::collections::BTreeSet;
 
 /// Excel writes semicolons where the comma is the decimal mark.
 const DELIMITERS: [u8; 3] = *b"\t;,";
+/// A name with more words is more likely a part of a message.
+const NAME_WORDS_MAX: usize = 2;
 /// No time is longer.
 const TIME_BYTES_MAX: usize = 64;
 
@@ -71,6 +73,12 @@ impl Table {
             has_rows: false,
             row_doubts: Vec::new(),
         })
+    }
+
+    /// Whether a column is named like a time, a level or a message, and no name is a sentence.
+    pub(super) fn has_usual_header(&self) -> bool {
+        self.header_doubt.is_none()
+            && self.names.iter().all(|name| name.split(' ').count() <= NAME_WORDS_MAX && !name.contains('='))
     }
 
     /// A first row without a time, above rows that have one, is certainly the header.
@@ -151,6 +159,12 @@ impl Table {
     fn is_named(&self, column: usize, is_key: fn(&str) -> bool) -> bool {
         self.names.get(column).is_some_and(|name| is_key(name))
     }
+}
+
+/// True for a first line such as `sep=;`, which tells Excel the delimiter. The header follows it.
+pub(super) fn is_separator_hint(line: &[u8]) -> bool {
+    let line = line.strip_prefix("\u{feff}".as_bytes()).unwrap_or(line);
+    matches!(line, [b's', b'e', b'p', b'=', _, b'\n'] | [b's', b'e', b'p', b'=', _, b'\r', b'\n'])
 }
 
 /// A time of day takes its date from the column before it.

@@ -18,7 +18,7 @@ pub struct Origin {
     /// The midnight of a date in the file's name, read as UTC.
     date: Option<Timestamp>,
     attributes: Vec<(String, String)>,
-    /// Its name has the extension `.csv` or `.tsv`.
+    /// It is a pipe, or its name has the extension `.csv` or `.tsv`.
     pub(super) may_be_table: bool,
 }
 
@@ -30,7 +30,7 @@ impl Origin {
             file_service: service_name::from_path(path).to_owned(),
             date: path.rsplit('/').next().and_then(date_in_name),
             attributes,
-            may_be_table: is_table_name(path.rsplit('/').next().unwrap_or(path)),
+            may_be_table: path.is_empty() || is_table_name(path.rsplit('/').next().unwrap_or(path)),
         };
         let mut add = |key: &str, value: &str| origin.attributes.push((key.to_owned(), value.to_owned()));
         add(PATH_KEY, path);

@@ -21,28 +21,31 @@ use std::sync::LazyLock;
 const READ_KEYS: [&str; 2] = ["status", "protocol"];
 /// The key of the line in the wrapper of a runtime or an agent.
 const WRAPPED_KEY: &str = "log";
-/// The longest version of HTTP with the end of its request: `1.1\" `.
-const REQUEST_END_BYTES: usize = 6;
 
-static PROTOCOL: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new(" HTTP/"));
+/// The end of a quoted request, and the same within a JSON string.
+static END: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("\" "));
+static ESCAPED_END: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("\\\" "));
 
 /// False for a body that certainly has no line of an access log. It allocates nothing.
 #[inline]
 pub(crate) fn may_be_in(body: BodyBytes<'_>) -> bool {
     match body {
-        BodyBytes::Text(line) if LineSyntax::new(line) == LineSyntax::Json => has_request_ending_in(line, b"\\\" "),
+        BodyBytes::Text(line) if LineSyntax::new(line) == LineSyntax::Json => has_request_ending_in(line, &ESCAPED_END),
         BodyBytes::Text(line) if memchr::memchr(b'"', line).is_some() => {
             text::checked(line).is_none_or(|line| RequestLine::find(line).is_some())
         }
-        BodyBytes::Nested(message) => has_request_ending_in(message, b"\" "),
+        BodyBytes::Nested(message) => has_request_ending_in(message, &END),
         BodyBytes::Text(_) | BodyBytes::Other => false,
     }
 }
 
-fn has_request_ending_in(bytes: &[u8], end: &[u8]) -> bool {
-    PROTOCOL.find_iter(bytes).any(|start| {
-        let after = bytes.get(start + PROTOCOL.needle().len()..).unwrap_or_default();
-        after.get(..REQUEST_END_BYTES).unwrap_or(after).windows(end.len()).any(|window| window == end)
+/// Whether a quote closes before a status or after a version of HTTP. `end` is that quote with its space.
+fn has_request_ending_in(bytes: &[u8], end: &Finder<'_>) -> bool {
+    end.find_iter(bytes).any(|start| {
+        let after = bytes.get(start + end.needle().len()..).unwrap_or_default();
+        let before = bytes.get(..start).unwrap_or_default();
+        let has_status = matches!(after, [b'1'..=b'5', b'0'..=b'9', b'0'..=b'9', b' ', ..] | [b'0', b' ', ..]);
+        has_status || matches!(before, [.., b'P', b'/', _, b'.', _] | [.., b'P', b'/', _])
     })
 }
 

@@ -108,8 +108,8 @@ impl Batcher {
     }
 
     /// Like [`Batcher::hand_over`], for a request that is complete already.
-    pub(super) fn hand_over_request(&mut self, request: Option<Request>) {
-        self.send(request, Vec::new());
+    pub(super) fn hand_over_request(&mut self, request: Request) {
+        self.send(Some(request), Vec::new());
     }
 
     fn send(&mut self, request: Option<Request>, positions: Vec<PositionChange>) {

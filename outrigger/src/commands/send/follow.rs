@@ -56,8 +56,9 @@ pub(super) struct Arrival {
 pub(super) type FollowedFiles = HashSet<u64>;
 
 impl Follower {
-    pub(super) fn new(source: Source, saved: Option<Position>) -> Follower {
-        let ended = VecDeque::new();
+    /// `last_end` is what [`Follower::last_end`] has returned in an earlier run.
+    pub(super) fn new(source: Source, saved: Option<Position>, last_end: Option<Position>) -> Follower {
+        let ended = VecDeque::from_iter(last_end);
         let flushed_at = Instant::now();
         Follower {
             source,
@@ -78,6 +79,11 @@ impl Follower {
         // Bytes that were read but are not yet part of a record must be read again after a restart.
         let current = self.current.as_ref().and_then(|(opened, lines)| opened.position(lines.written_offset()).ok());
         current.or(self.saved).or(self.arrival.position).or(self.ended.back().copied())
+    }
+
+    /// Where the latest file has ended. Late lines make that file look newer than the one after it.
+    pub(super) fn last_end(&self) -> Option<Position> {
+        self.ended.back().copied()
     }
 
     /// Tells it which file is at its path now.

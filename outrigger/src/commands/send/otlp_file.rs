@@ -1,12 +1,12 @@
-//! Files of OTLP requests in JSON, as the file exporter of the OpenTelemetry Collector writes them.
+//! Files and pipes of OTLP requests in JSON, as the file exporter of the OpenTelemetry Collector writes them.
 //!
 //! Always true: a record is sent with the bytes that it has in the file. A request is parsed only to find its signal, to count its
 //! records, and to divide it if it is large.
 
 mod divide;
 
-use super::batch::{Batcher, Request};
-use super::unpack::unpack_text;
+use super::batch::Request;
+use super::unpack::{CHUNK_BYTES, unpack_text};
 use serde_json::value::RawValue;
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -15,7 +15,7 @@ use std::io::{self, BufReader, Read};
 use std::path::Path;
 
 /// The first key of a file is within this many bytes, however it is indented.
-const START_BYTES: u64 = 256;
+const START_BYTES: usize = 256;
 /// A request is read whole before it is divided, so a longer one is refused.
 const REQUEST_MIB_MAX: usize = 256;
 
@@ -44,38 +44,61 @@ pub(super) fn has_requests(path: &Path) -> bool {
     if !path.is_file() {
         return false;
     }
-    let mut start = Vec::new();
     let opened = File::open(path).and_then(unpack_text);
-    if opened.and_then(|text| text.content.take(START_BYTES).read_to_end(&mut start)).is_err() {
-        return false;
-    }
-    start.retain(|byte| !byte.is_ascii_whitespace());
-    SIGNALS.iter().any(|signal| start.starts_with(format!("{{\"{}\":[", signal.keys[0]).as_bytes()))
+    opened.and_then(|mut text| read_start(&mut text.content)).is_ok_and(|start| is_start(&start))
 }
 
-/// Hands over each request of a file, until its end or the stop.
+/// Reads as much as tells whether a text begins with a request, so that the first line of a pipe is not kept waiting.
+pub(super) fn read_start(text: &mut dyn Read) -> io::Result<Vec<u8>> {
+    let mut start = Vec::new();
+    let mut chunk = vec![0; CHUNK_BYTES];
+    while start.len() < START_BYTES && openings().any(|opening| opening.as_bytes().starts_with(&compact(&start))) {
+        match text.read(&mut chunk)? {
+            0 => break,
+            length => start.extend_from_slice(&chunk[..length]),
+        }
+    }
+    Ok(start)
+}
+
+/// Whether these bytes from [`read_start`] begin a request.
+pub(super) fn is_start(start: &[u8]) -> bool {
+    let start = compact(start);
+    openings().any(|opening| start.starts_with(opening.as_bytes()))
+}
+
+/// How the requests of each signal begin, without white space.
+fn openings() -> impl Iterator<Item = String> {
+    SIGNALS.iter().map(|signal| format!("{{\"{}\":[", signal.keys[0]))
+}
+
+fn compact(start: &[u8]) -> Vec<u8> {
+    start.iter().take(START_BYTES).copied().filter(|byte| !byte.is_ascii_whitespace()).collect()
+}
+
+/// Passes on each request of a text that has records.
 ///
 /// # Errors
-/// When the file cannot be read, or has anything but requests. Those before the error are sent.
-pub(super) fn read(path: &Path, out: &mut Batcher) -> io::Result<()> {
-    let text = unpack_text(out.progress.wrap_read(File::open(path)?))?.content;
+/// When the text cannot be read, or has anything but requests, or `pass` fails. The requests before the error are passed on.
+pub(super) fn read(text: impl Read, pass: &dyn Fn(Request) -> io::Result<()>) -> io::Result<()> {
     let request_bytes = Cell::new(0);
     let text = LimitedRequests { text, request_bytes: &request_bytes };
     let requests = serde_json::Deserializer::from_reader(BufReader::new(text)).into_iter::<Box<RawValue>>();
     for (index, written) in requests.enumerate() {
-        if out.is_stopped() {
-            break;
-        }
         let written = written?;
         request_bytes.set(0);
         let request = members(&written);
         let Some(signal) = SIGNALS.iter().find(|signal| request.contains_key(signal.keys[0])) else {
             return Err(io::Error::other(format!("its JSON value number {} is no OTLP request", index + 1)));
         };
+        let mut parts = Vec::new();
         divide::each_part(&written, signal.keys, &mut |part| {
             let records = serde_json::from_str(part).map_or(0, |part| count_in_object(part, signal.keys));
-            out.hand_over_request(Request::compressed(part.as_bytes(), records, Some(signal)));
+            parts.extend(Request::compressed(part.as_bytes(), records, Some(signal)));
         });
+        for part in parts {
+            pass(part)?;
+        }
     }
     Ok(())
 }

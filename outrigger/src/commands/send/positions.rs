@@ -2,8 +2,10 @@
 
 use crate::failure::Failure;
 use serde::{Deserialize, Serialize};
+use std::ffi::OsString;
 use std::fs::{self, File, TryLockError};
 use std::io::{self, ErrorKind, Write};
+use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -11,6 +13,8 @@ use xxhash_rust::xxh3::xxh3_64;
 const FILE_BYTES: usize = 256;
 /// If a batch moves more positions than this, the kernel decides when they reach the disk. A sync of each would halt the sending.
 const SYNCED_MAX: usize = 16;
+/// A file with this extension, beside a position, holds the followed path.
+const PATH_EXTENSION: &str = "path";
 
 /// A place in a file, which is recognised by its first bytes and by those before the place, also after it was renamed, copied or compressed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -58,6 +62,8 @@ impl PositionStore {
         if !self.try_own(&path.with_extension("lock")).map_err(|error| unusable_file(&path, error))? {
             return Err(Failure::usage(format!("another `outrigger send` is following {}", followed.display())));
         }
+        let written = fs::write(path.with_extension(PATH_EXTENSION), followed.as_os_str().as_bytes());
+        written.map_err(|error| unusable_file(&path, error))?;
         // Starting over would silently send the whole file again, so the user decides.
         let saved = match fs::read(&path) {
             Ok(text) => Some(serde_json::from_slice(&text).map_err(|_| {
@@ -71,7 +77,22 @@ impl PositionStore {
 
     /// The position that is saved for a path, without a claim to that path.
     pub(super) fn saved(&self, followed: &Path) -> Option<Position> {
-        serde_json::from_slice(&fs::read(self.file_for(followed)).ok()?).ok()
+        read(&self.file_for(followed))
+    }
+
+    /// The paths that have a position for this destination.
+    pub(super) fn earlier_paths(&self) -> Vec<PathBuf> {
+        let mut paths = Vec::new();
+        for entry in fs::read_dir(&self.folder).into_iter().flatten().flatten() {
+            if entry.path().extension().is_none_or(|extension| extension != PATH_EXTENSION) {
+                continue;
+            }
+            let followed = PathBuf::from(OsString::from_vec(fs::read(entry.path()).unwrap_or_default()));
+            if self.file_for(&followed).with_extension(PATH_EXTENSION) == entry.path() {
+                paths.push(followed);
+            }
+        }
+        paths
     }
 
     /// Whether an earlier run has followed this path or pattern.
@@ -114,11 +135,21 @@ impl Drop for PositionStore {
     }
 }
 
+/// The file, beside that of a position, that says where the path's previous file has ended.
+pub(super) fn end_file(position_file: &Path) -> PathBuf {
+    position_file.with_extension("ended")
+}
+
+/// The position in a file, unless that is missing or damaged.
+pub(super) fn read(file: &Path) -> Option<Position> {
+    serde_json::from_slice(&fs::read(file).ok()?).ok()
+}
+
 /// Saves positions. A crash leaves the old position or the new one, and the old one only causes lines to be sent again.
 pub(super) fn save(changes: &[PositionChange]) -> Result<(), Failure> {
     for (path, position) in changes {
         let Some(position) = position else {
-            for file in [path, &path.with_extension("lock")] {
+            for file in [path, &path.with_extension("lock"), &path.with_extension(PATH_EXTENSION), &end_file(path)] {
                 basics::ignore_error(fs::remove_file(file), "a small file stays behind");
             }
             continue;

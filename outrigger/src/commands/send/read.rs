@@ -1,6 +1,6 @@
 //! Reads an input to its end.
 
-use super::batch::Batcher;
+use super::batch::{Batcher, Request};
 use super::otlp_file;
 use super::source::{Source, calibrate, modified};
 use super::unpack::{CHUNK_BYTES, unpack, unpack_text};
@@ -25,6 +25,8 @@ const MEMBER_AHEAD_BYTES: u64 = 32 * 1024 * 1024;
 /// What the thread of an input passes on.
 enum Piece {
     Bytes(Vec<u8>),
+    /// An OTLP request that the input has in place of lines.
+    Request(Request),
     /// The next member of an archive begins.
     Member(Box<Input>),
     /// A member is no log, for this reason.
@@ -48,12 +50,7 @@ struct Input {
 
 /// Reads a source to its end, or until the stop.
 pub(super) fn read_all(source: &Source, out: &mut Batcher) {
-    let outcome = if otlp_file::has_requests(&source.path) {
-        otlp_file::read(&source.path, out)
-    } else {
-        read_lines(source, out)
-    };
-    if let Err(error) = outcome {
+    if let Err(error) = read_lines(source, out) {
         out.errors.push(source.cannot_read(&error));
     }
 }
@@ -117,6 +114,7 @@ impl Input {
                     }
                     has_read = true;
                 }
+                Ok(Piece::Request(request)) => out.hand_over_request(request),
                 Ok(Piece::Member(next)) => std::mem::replace(self, *next).finish(out),
                 Ok(Piece::Skipped(reason)) => out.warn(&reason),
                 Ok(Piece::Failed(reason)) => out.errors.push(reason),
@@ -157,7 +155,7 @@ fn read_pieces(source: Source, raw: impl Read + Send + 'static) -> io::Result<Re
             if unpacked.is_archive {
                 pass_members(&source, unpacked.content, &tx)
             } else {
-                pass_bytes(unpacked.content, &tx)
+                pass_text(&source, unpacked.content, &tx)
             }
         });
         if let Err(error) = outcome {
@@ -201,9 +199,26 @@ fn pass_member(member: &Source, written: Timestamp, raw: impl Read, tx: &SyncSen
     lines.look_ahead(&start, written);
     lines.anchor(written);
     pass(Piece::Member(Box::new(Input { name: member.name(), lines, is_pipe: false })), tx)?;
-    pass_bytes(start.as_slice(), tx)?;
-    outcome?;
-    pass_bytes(text, tx)
+    if let Err(error) = outcome {
+        pass_text(member, start.as_slice(), tx)?;
+        return Err(error);
+    }
+    pass_text(member, start.as_slice().chain(text), tx)
+}
+
+/// Passes on the OTLP requests of a text, or else its bytes.
+fn pass_text(source: &Source, mut text: impl Read, tx: &SyncSender<Piece>) -> io::Result<()> {
+    let start = otlp_file::read_start(&mut text)?;
+    let text = start.as_slice().chain(text);
+    if !otlp_file::is_start(&start) {
+        return pass_bytes(text, tx);
+    }
+    if source.settings.service.is_some() || !source.settings.attributes.is_empty() {
+        return Err(io::Error::other(
+            "it holds OTLP requests, which are sent as they are; leave out --service, --attribute and --environment",
+        ));
+    }
+    otlp_file::read(text, &|request| pass(Piece::Request(request), tx))
 }
 
 fn pass_bytes(mut text: impl Read, tx: &SyncSender<Piece>) -> io::Result<()> {

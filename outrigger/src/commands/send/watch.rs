@@ -60,6 +60,8 @@ struct Watch {
     /// The matches that are named like rotated files, each with its length when it was last seen.
     rotated: HashMap<PathBuf, u64>,
     followed: FollowedFiles,
+    /// At the start, the positions of the paths that have lost their file since an earlier run, by the inode of that file.
+    orphaned: HashMap<u64, (PathBuf, Position)>,
     /// The files of positions that are to be deleted.
     forgotten: Vec<PositionChange>,
 }
@@ -72,6 +74,7 @@ struct WatchedPath {
     /// The position that was last handed over, and whether the follower was polled since.
     reported: Option<Position>,
     may_have_moved: bool,
+    reported_end: Option<Position>,
     /// What was at the path before the last poll.
     stamp: Option<Stamp>,
     /// Another file has come to the path, and the follower has not been told.
@@ -134,6 +137,7 @@ pub(super) fn run(settings: WatchSettings, out: &mut Batcher) -> Result<(), Fail
         skipped: HashSet::new(),
         rotated: HashMap::new(),
         followed: FollowedFiles::new(),
+        orphaned: HashMap::new(),
         forgotten: Vec::new(),
     };
     watch.begin(out)?;
@@ -168,9 +172,17 @@ impl Watch {
         // A file that has appeared since an earlier run is new, and is read from its start.
         let at_end: Vec<bool> =
             arguments.iter().map(|argument| *begins_at_end && !store.has_followed(&argument.path)).collect();
+        for path in store.earlier_paths().into_iter().filter(|path| !path.exists()) {
+            let Some(position) = store.saved(&path) else { continue };
+            // A file that was renamed several times has a position under each name.
+            if self.orphaned.get(&position.inode).is_none_or(|(_, other)| other.modified <= position.modified) {
+                self.orphaned.insert(position.inode, (path, position));
+            }
+        }
         if let Some((_, failure)) = self.discover(&at_end, out).pop() {
             return Err(failure);
         }
+        self.orphaned = HashMap::new();
         for argument in
             self.settings.arguments.iter().filter(|argument| argument.is_pattern || self.settings.begins_at_end)
         {
@@ -203,6 +215,7 @@ impl Watch {
     /// Takes a path for this process. Returns the file of its position, and where to begin.
     fn claim(&self, path: &Path, begins_at_end: bool) -> Result<(PathBuf, Option<Position>), Failure> {
         let (file, saved) = self.settings.store.claim(path)?;
+        let saved = saved.or_else(|| self.position_before_rename(path));
         if saved.is_some() || !begins_at_end {
             return Ok((file, saved));
         }
@@ -212,6 +225,13 @@ impl Watch {
             positions::save(&[(file.clone(), end)])?;
         }
         Ok((file, end))
+    }
+
+    /// How far an earlier run has read the file at a path under another name, unless the follower of that name finishes it.
+    fn position_before_rename(&self, path: &Path) -> Option<Position> {
+        let (earlier, position) = self.orphaned.get(&path.metadata().ok()?.ino())?;
+        let is_same = !live_paths(path).contains(earlier) && find(position, vec![path.to_owned()]).is_some();
+        is_same.then_some(*position)
     }
 
     /// The paths that are not followed yet, each with the index of its argument.
@@ -273,12 +293,14 @@ impl Watch {
     fn add(&mut self, path: PathBuf, argument: usize, position_file: PathBuf, position: Option<Position>) {
         let source = Source { path: path.clone(), settings: self.settings.source.clone() };
         let now = Instant::now();
+        let last_end = position.and_then(|_| positions::read(&positions::end_file(&position_file)));
         self.paths.push(WatchedPath {
             path,
-            follower: Follower::new(source, position),
+            follower: Follower::new(source, position, last_end),
             is_from_pattern: self.settings.arguments[argument].is_pattern,
             position_file,
             reported: None,
+            reported_end: last_end,
             may_have_moved: true,
             stamp: None,
             has_arrival: false,
@@ -415,6 +437,11 @@ impl Watch {
             if position.is_some() && position != watched.reported {
                 watched.reported = position;
                 changes.push((watched.position_file.clone(), position));
+            }
+            let last_end = watched.follower.last_end();
+            if last_end.is_some() && last_end != watched.reported_end {
+                watched.reported_end = last_end;
+                changes.push((positions::end_file(&watched.position_file), last_end));
             }
         }
         changes

@@ -3,13 +3,14 @@
 //! The last line of a file was written when the file was last modified. That shows its zone, and its date. The dates of the
 //! earlier lines follow from how often their clock passes midnight.
 
-use crate::limits::{CLOCK_BACK_MAX, WRITE_DELAY_MAX};
+use crate::limits::{CLOCK_BACK_MAX, LINE_CLOCK_SKEW_MAX, WRITE_DELAY_MAX};
 use crate::time_format::{DAY_NANOS, ShownTime, TimeFormat};
 use basics::Timestamp;
 use model::Zone;
 use std::time::Duration;
 
 const DAY: Duration = Duration::from_secs(86_400);
+const HOUR: Duration = Duration::from_secs(3_600);
 /// Nearly all zones are a multiple of this from UTC.
 const ZONE_STEP_SECONDS: i32 = 1_800;
 const ZONE_STEPS_EAST_MAX: i32 = 28;
@@ -39,6 +40,7 @@ struct LinesAhead {
     first: ShownTime,
     last: ShownTime,
     elapsed_nanos: i64,
+    has_long_pause: bool,
 }
 
 impl Calendar {
@@ -75,18 +77,43 @@ impl Calendar {
         }
         // Without a date, a line is within the day that begins a little before the previous line.
         let limit = self.previous.map(|previous| previous.saturating_add(DAY - 2 * CLOCK_BACK_MAX));
-        time.moment(self.zone(), limit.map_or(written, |limit| limit.min(written)))
+        let moment = time.moment(self.zone(), limit.map_or(written, |limit| limit.min(written)));
+        if time.zone.is_none() { self.in_repeated_hour(moment) } else { moment }
+    }
+
+    /// When clocks are put back, a time that is well before the previous line's is the second of the two that they show.
+    fn in_repeated_hour(&self, first: Timestamp) -> Timestamp {
+        if self.previous.is_none_or(|previous| previous.since(first) <= LINE_CLOCK_SKEW_MAX) {
+            return first;
+        }
+        let second = first.saturating_add(HOUR);
+        let put_back_nanos = self.zone().nanos_ahead(first) - self.zone().nanos_ahead(second);
+        if put_back_nanos == DAY_NANOS / 24 { second } else { first }
     }
 
     pub(super) fn look_ahead(&mut self, time: ShownTime) {
-        let ahead = self.ahead.get_or_insert(LinesAhead { first: time, last: time, elapsed_nanos: 0 });
+        let ahead =
+            self.ahead.get_or_insert(LinesAhead { first: time, last: time, elapsed_nanos: 0, has_long_pause: false });
         let next = time.latest_until(ahead.last.shown.saturating_add(DAY - CLOCK_BACK_MAX));
         ahead.elapsed_nanos = ahead.elapsed_nanos.saturating_add(next.0 - ahead.last.shown.0);
+        ahead.has_long_pause |= next.since(ahead.last.shown) > CLOCK_BACK_MAX;
         ahead.last = time;
     }
 
+    /// Whether the lines ahead have no dates, and are sparse enough that a day without any is plausible.
+    pub(super) fn may_miss_a_day(&self) -> bool {
+        self.ahead.is_some_and(|ahead| !ahead.first.has_date && ahead.has_long_pause)
+    }
+
+    /// The time with its zone or without it, whichever is nearer to the previous line. Without one, it has no zone.
+    pub(super) fn nearer_reading(&self, time: ShownTime, written: Timestamp) -> ShownTime {
+        let zoneless = ShownTime { zone: None, ..time };
+        let Some(previous) = self.previous else { return zoneless };
+        std::cmp::min_by_key(zoneless, time, |reading| reading.moment(self.zone(), written).0.abs_diff(previous.0))
+    }
+
     pub(super) fn anchor(&mut self, modified: Timestamp, date: Option<Timestamp>) {
-        let Some(LinesAhead { first, last, elapsed_nanos }) = self.ahead.take() else { return };
+        let Some(LinesAhead { first, last, elapsed_nanos, .. }) = self.ahead.take() else { return };
         self.learn_zone(last, modified);
         if first.has_date {
             return;

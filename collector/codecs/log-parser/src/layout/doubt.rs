@@ -2,6 +2,8 @@
 
 use super::Layout;
 use super::formats::{self, TimeField};
+use super::level_field::{RECORDS_MIN, has_level_word};
+use crate::access::RequestLine;
 use basics::Timestamp;
 use std::fmt;
 
@@ -33,6 +35,10 @@ pub enum Doubt {
     },
     /// The column of levels has only letters that may also be flags, such as `E` and `W`.
     Letters,
+    /// Nearly all records have the name of a level, but not in a position that sets it apart from their messages.
+    Words,
+    /// The lines have no date, and pause for so long that a whole day may be missing.
+    Days,
     /// The first row of a table has no usual name of a column.
     Header,
     /// A value of a table begins with a quote that does not end as it should, and has taken further lines.
@@ -71,6 +77,16 @@ impl fmt::Display for Doubt {
                 out,
                 "the time is read from the column {chosen:?}, but {other:?} fits too; decide by naming one of them time"
             ),
+            Doubt::Words => write!(
+                out,
+                "words such as Error are read as text, so the records have no level, but they may be levels; \
+                 decide with an ingestion rule that sets the level"
+            ),
+            Doubt::Days => write!(
+                out,
+                "the lines have no date, so the days are counted back from the file's modification time, but the first lines \
+                 are older if a whole day has none; decide with the first date in the file's name, such as app.2026-12-31.log"
+            ),
             Doubt::Letters => write!(
                 out,
                 "a column of single letters such as E or W is read as the level, but it may be a flag; \
@@ -95,6 +111,9 @@ pub(super) fn find(layout: &Layout, written: Timestamp) -> Vec<Doubt> {
     if layout.level.is_some_and(|level| level.may_be_flag && !level.is_usual) {
         doubts.push(Doubt::Letters);
     }
+    if !layout.has_levels && has_level_words(layout, &lines, written) {
+        doubts.push(Doubt::Words);
+    }
     doubts
 }
 
@@ -107,6 +126,13 @@ pub(super) fn date_order(
 ) -> Option<Doubt> {
     let other = formats::rival(chosen, candidates, lines, written)?;
     Some(Doubt::DateOrder { chosen: chosen.format.to_string(), other: other.format.to_string() })
+}
+
+/// The status of an access log gives its level, whatever words its path has.
+fn has_level_words(layout: &Layout, lines: &[&str], written: Timestamp) -> bool {
+    let records: Vec<&&str> = lines.iter().filter(|header| layout.find_time(header, written).is_some()).collect();
+    let with_word = records.iter().filter(|header| has_level_word(header) && RequestLine::find(header).is_none());
+    records.len() >= RECORDS_MIN && 10 * with_word.count() >= 9 * records.len()
 }
 
 fn ambiguous_zone(layout: &Layout, header: &str, written: Timestamp) -> Option<Doubt> {

@@ -1,6 +1,8 @@
 //! Finds the field of a header in which most lines have a level.
 
 use crate::{level, plain};
+use model::Level;
+use std::collections::BTreeSet;
 
 /// The fields on each side of the time that may hold the level.
 const FIELDS_MAX: usize = 8;
@@ -22,8 +24,12 @@ const SENTENCE_WORDS: [&str; 12] = [
     "trace",
     "warning",
 ];
+/// Letters for rare levels, which are more often flags. They count in a column that other names have shown to hold levels.
+const RARE_LETTERS: [(&str, Level); 2] = [("C", Level::Fatal), ("N", Level::Info)];
+/// Fewer different letters may be a flag, such as `I` and `E` for import and export.
+const EVIDENT_LETTERS_MIN: usize = 3;
 /// The lines with a time that must agree, where the other lines say nothing.
-const RECORDS_MIN: usize = 5;
+pub(super) const RECORDS_MIN: usize = 5;
 
 /// The text on both sides of a line's time.
 #[derive(Debug, Clone, Copy)]
@@ -64,6 +70,10 @@ impl LevelName<'_> {
         self.is_word() || self.text == "I"
     }
 
+    fn is_rare(self) -> bool {
+        RARE_LETTERS.iter().any(|(letter, _)| *letter == self.text)
+    }
+
     fn is_among(self, words: &[&str]) -> bool {
         words.iter().any(|word| word.eq_ignore_ascii_case(self.text))
     }
@@ -77,25 +87,29 @@ impl LevelField {
     /// Learns from the headers of lines that begin a record.
     pub(super) fn learn(records: &[(&str, Surroundings<'_>)]) -> Option<LevelField> {
         let is_usual = records.iter().all(|(header, _)| plain::has_level(header));
-        let found = LevelField::find(records, |names| are_levels(names, records.len()))?;
+        let found = LevelField::find(records, are_levels)?;
         Some(LevelField { is_usual, ..found })
     }
 
     /// Like [`LevelField::learn`], for a few lines that may be no records at all.
     pub(super) fn learn_strictly(records: &[(&str, Surroundings<'_>)]) -> Option<LevelField> {
-        LevelField::find(records, |names| are_levels(names, records.len()) && are_nothing_else(names, records.len()))
+        LevelField::find(records, |names, count| are_levels(names, count) && are_nothing_else(names, count))
     }
 
     /// The first position whose names are accepted. One with whole words is preferred, since letters may also be flags.
-    fn find(records: &[(&str, Surroundings<'_>)], accepts: impl Fn(&[LevelName<'_>]) -> bool) -> Option<LevelField> {
+    fn find(
+        records: &[(&str, Surroundings<'_>)],
+        accepts: impl Fn(&[LevelName<'_>], usize) -> bool,
+    ) -> Option<LevelField> {
         let mut with_letters = None;
         for position in LevelField::all() {
-            let names: Vec<_> = records.iter().filter_map(|(_, line)| position.name(*line)).collect();
-            if !accepts(&names) {
+            let mut names: Vec<_> = records.iter().filter_map(|(_, line)| position.name(*line)).collect();
+            let rare_count = names.extract_if(.., |name| name.is_rare()).count();
+            if 2 * rare_count > records.len() || !accepts(&names, records.len() - rare_count) {
                 continue;
             }
             let has_lower_case = names.iter().any(|name| has_lower_case(name.text) && !name.may_begin_sentence());
-            let may_be_flag = !names.iter().any(|name| name.is_evident());
+            let may_be_flag = may_be_flags(&names);
             let found = LevelField { has_lower_case, may_be_flag, ..position };
             if names.iter().any(|name| name.is_word() && !name.is_bare) || with_letters.is_none() && has_lower_case {
                 return Some(found);
@@ -138,7 +152,8 @@ impl LevelField {
         // Android writes `E/Tag`, and others `level=E` or `*ERROR*`.
         let value = field.rsplit('=').next()?.split('/').next()?;
         let text = value.trim_matches(|next: char| !next.is_alphanumeric());
-        let severity = level::from_field(text)?;
+        let rare = RARE_LETTERS.iter().find(|(letter, _)| *letter == text);
+        let severity = rare.map(|(_, level)| level.lowest().0).or_else(|| level::from_field(text))?;
         let is_before_word = rest.strip_prefix(' ').is_some_and(|next| next.starts_with(char::is_alphanumeric));
         Some(LevelName { text, severity, is_bare: has_lower_case(text) && text == field && is_before_word })
     }
@@ -146,6 +161,14 @@ impl LevelField {
 
 fn has_lower_case(text: &str) -> bool {
     text.bytes().any(|byte| byte.is_ascii_lowercase())
+}
+
+/// Whether so few letters could mean something else, and that would give records a wrong level of a problem.
+fn may_be_flags(names: &[LevelName<'_>]) -> bool {
+    let different: BTreeSet<&str> = names.iter().map(|name| name.text).collect();
+    different.len() < EVIDENT_LETTERS_MIN
+        && !names.iter().any(|name| name.is_word())
+        && names.iter().any(|name| name.severity >= Level::Warn.lowest().0)
 }
 
 /// Whether the names in one field of so many records are their levels.
@@ -157,7 +180,7 @@ fn are_levels(names: &[LevelName<'_>], records: usize) -> bool {
     // A message may be repeated, and `Error` or `I` may be one of its words. So one name alone must look like a level.
     let is_varied = names.iter().any(|name| name.text != first.text);
     let is_distinct = first.text.len() > 2 && first.text.bytes().all(|byte| byte.is_ascii_uppercase());
-    let is_calm = first.severity < model::Level::Warn.lowest().0;
+    let is_calm = first.severity < Level::Warn.lowest().0;
     let is_enough = names.len() >= 2 && (is_varied || is_distinct || is_calm);
     // Different names that are whole words are no chance, so the other lines may have names that are unknown here.
     let tenths_min = if is_varied && names.iter().all(|name| name.text.len() > 2) { 5 } else { 9 };
@@ -171,13 +194,21 @@ fn are_nothing_else(names: &[LevelName<'_>], records: usize) -> bool {
     has_evident_name && names.len() >= RECORDS_MIN && 10 * names.len() >= 9 * records
 }
 
+/// Whether a header has the whole name of a level anywhere.
+pub(super) fn has_level_word(header: &str) -> bool {
+    let mut words = header.split(|next: char| !next.is_alphanumeric());
+    words.any(|word| {
+        level::from_text(word).is_some() && !COMMON_WORDS.iter().any(|common| common.eq_ignore_ascii_case(word))
+    })
+}
+
 /// Whether a line without a known level may be a warning or an error.
 ///
 /// This depends on the line alone, and errs towards yes: any word of the header counts.
 pub fn may_state_problem(line: &str) -> bool {
     let header = super::header(line);
     let mut severities = header.split(|next: char| !next.is_alphanumeric()).filter_map(level::from_field);
-    severities.any(|severity| severity >= model::Level::Warn.lowest().0)
+    severities.any(|severity| severity >= Level::Warn.lowest().0)
 }
 
 /// The words of a text, each with the text after it. A group in brackets is one word, and so is all between two bars or tabs that separate columns.

@@ -43,5 +43,34 @@ fn an_abbreviation_of_several_zones_is_named_unless_a_zone_is_given() {
 fn letters_that_may_be_flags_are_named() {
     let format = "2026-03-04 10:00:SECOND|gate|LEVEL|car";
     assert!(doubts(format, ["E", "W"], FileSettings::in_zone(SEOUL)).contains("may be a flag"));
-    assert_eq!(doubts(format, ["I", "W"], FileSettings::in_zone(SEOUL)), "");
+    assert!(doubts(format, ["I", "E"], FileSettings::in_zone(SEOUL)).contains("may be a flag"));
+    assert_eq!(doubts(format, ["I", "D"], FileSettings::in_zone(SEOUL)), "");
+}
+
+#[test]
+fn words_that_may_be_levels_are_named() {
+    for (format, levels) in [
+        ("2026-03-04 10:00:SECOND LEVEL paid", ["Error", "Warning"]),
+        ("2026-03-04 10:00:SECOND an order of the shop was paid for by a card at the till LEVEL", WORDS),
+    ] {
+        assert!(doubts(format, levels, FileSettings::in_zone(SEOUL)).contains("may be levels"), "{format}");
+    }
+    let access = r#"127.0.0.1 - - [04/Mar/2026:10:00:SECOND +0900] "GET /LEVEL HTTP/1.1" 200 5"#;
+    assert_eq!(doubts(access, WORDS, FileSettings::in_zone(SEOUL)), "");
+}
+
+#[test]
+fn sparse_lines_without_a_date_are_named_unless_the_file_has_one() {
+    let is_doubted = |name: &str, text: &str| {
+        let now = builder().now();
+        let mut file = LogFile::new(Origin::new(name, None, Vec::new()), FileSettings::in_zone(SEOUL), Some(now), 0);
+        file.learn(text.as_bytes(), now);
+        file.look_ahead(text.as_bytes(), now);
+        file.anchor(now);
+        file.take_counts().doubts.iter().any(|(_, doubt)| *doubt == Doubt::Days)
+    };
+    let sparse = "09:00:00.000 [main] INFO a -- up\n16:00:00.000 [main] INFO a -- down\n";
+    assert!(is_doubted("/shop.log", sparse));
+    assert!(!is_doubted("/shop.2027-01-10.log", sparse));
+    assert!(!is_doubted("/shop.log", &sparse.replace("09:00", "15:30")));
 }

@@ -174,3 +174,71 @@ fn a_date_within_a_message_does_not_move_the_day_of_lines_without_one() {
     let times: Vec<String> = read_file(text, builder().now(), 99).iter().map(|(time, ..)| time.to_string()).collect();
     assert_eq!(times, ["2027-01-15T07:59:00Z", "2027-01-15T07:59:30Z"]);
 }
+
+fn levels(text: &str) -> Vec<Option<Level>> {
+    read_file(text, builder().now(), 99).into_iter().map(|(_, level, _)| level).collect()
+}
+
+fn times(text: &str) -> Vec<String> {
+    read_file(text, builder().now(), 99).iter().map(|(time, ..)| time.to_string()).collect()
+}
+
+#[test]
+fn the_method_trace_is_no_level() {
+    let text = "2027-01-15 16:59:00 GET /a 200\n2027-01-15 16:59:01 TRACE /a 405\n2027-01-15 16:59:02 PUT /a 200\n";
+    assert_eq!(levels(text), [None; 3]);
+    assert_eq!(levels("2027-01-15 16:59:01 TRACE /tmp/a is open\n"), [Some(Level::Trace)]);
+}
+
+#[test]
+fn rare_letters_count_in_a_column_of_levels() {
+    let lines = |letters: &str| {
+        letters.chars().map(|letter| format!("2027-01-15 16:59:00|till|{letter}|paid\n")).collect::<String>()
+    };
+    let want = [Level::Info, Level::Warn, Level::Fatal, Level::Info, Level::Error].map(Some);
+    assert_eq!(levels(&lines("IWCNE")), want);
+    assert_eq!(levels(&lines("NNCNN")), [None; 5]);
+}
+
+#[test]
+fn the_errors_of_databases_have_a_level() {
+    let oracle = "2027-01-15T16:59:00.000000+09:00\nORA-00600: internal error code\n";
+    let sql_server = "2027-01-15 16:59:00.12 Logon       Error: 18456, Severity: 14, State: 8.\n";
+    assert_eq!([levels(oracle), levels(sql_server)], [[Some(Level::Error)]; 2]);
+}
+
+#[test]
+fn a_number_after_the_time_is_no_zone_among_lines_without_one() {
+    let text = "2027-01-15 12:46:41 paid\n2027-01-15 12:46:42 -1000 won refunded\n2027-01-15 12:46:43 paid\n\
+        2027-01-15 03:46:44 +0000 from another program\n";
+    assert_eq!(times(text), [41, 42, 43, 44].map(|second| format!("2027-01-15T03:46:{second}Z")));
+    assert_eq!(times("2027-01-14 12:46:42 -1000 paid\n"), ["2027-01-14T22:46:42Z"]);
+}
+
+#[test]
+fn a_zone_may_come_before_the_date() {
+    assert_eq!(times("[CET Jan 15 08:00:00] error    : 'web' is down\n"), ["2027-01-15T07:00:00Z"]);
+}
+
+#[test]
+fn the_hour_that_repeats_is_read_in_order() {
+    let settings = FileSettings::in_zone(Zone::parse("Europe/Berlin").unwrap());
+    let mut file = LogFile::new(Origin::new("/shop.log", None, Vec::new()), settings, None, 0);
+    let mut out = builder();
+    for clock in ["02:10:00", "02:59:59", "02:59:58", "02:00:01", "02:59:00", "03:00:00"] {
+        file.push(format!("2026-10-25 {clock} INFO paid\n").as_bytes(), &mut out);
+    }
+    file.finish(&mut out);
+    let clocks: Vec<String> = logs(out).iter().map(|record| record[11..19].to_owned()).collect();
+    assert_eq!(clocks, ["00:10:00", "00:59:59", "00:59:58", "01:00:01", "01:59:00", "02:00:00"]);
+}
+
+#[test]
+fn a_panic_that_slog_has_logged_is_an_exception() {
+    let message = "http: panic serving 127.0.0.1:5000: no cart\ngoroutine 7 [running]:\nnet/http.(*conn).serve.func1()\n\
+        \t/go/server.go:1 +0x1\npanic({0x1, 0x2})\n\t/go/panic.go:1 +0x1\nmain.pay()\n\t/app/main.go:9 +0x1";
+    for line in [format!(r#"{{"level":"INFO","msg":{message:?}}}"#), format!("level=INFO msg={message:?}")] {
+        let records = read("/shop.log", &format!("{line}\n"), 99);
+        assert!(records[0].contains("exception.type=panic exception.message=no cart stack of"), "{records:?}");
+    }
+}

@@ -28,6 +28,7 @@ fn each_row_is_a_record_with_its_fields_however_the_file_was_saved() {
     plain("shop.csv", rows.join("\n"));
     plain("shop.csv", format!("\u{feff}{}\r\n\r\n", rows.join("\r\n")));
     plain("shop.csv", rows.join("\n").replace(',', ";"));
+    plain("shop.csv", format!("sep=;\r\n{}", rows.join("\r\n").replace(',', ";")));
     plain("shop.tsv", rows.join("\n").replace(',', "\t"));
 }
 
@@ -78,4 +79,13 @@ fn each_guess_about_a_table_is_named() {
     assert_eq!(doubts(&two_times.replace("Created", "Time")), "");
     assert!(doubts("when,who\n03/04/2026 10:00:00,kim\n").contains("--time-format"));
     assert_eq!(doubts("when,who\n2026-03-04 10:00:00,kim\n") + &doubts("Level,who\nINFO,kim\n"), "");
+}
+
+#[test]
+fn a_pipe_is_a_table_only_with_a_usual_header() {
+    let rows = read("", "time,level,message\n2027-01-15 16:59:00,ERROR,no card\n", 7);
+    assert_eq!(rows, [r#"07:59:00Z error {stdin} {"time":"2027-01-15 16:59:00","level":"ERROR","message":"no card"}"#]);
+    for first in ["starting, please wait", "cannot read the time, level, or message"] {
+        assert_eq!(read("", &format!("{first}\nready, set\n"), 7).len(), 2, "{first}");
+    }
 }

@@ -84,7 +84,7 @@ fn warnings_are_all_kept_unless_the_rule_says_otherwise() {
 }
 
 #[test]
-fn a_problem_whose_level_has_yet_to_be_learned_is_kept() {
+fn a_line_without_a_level_that_may_state_a_problem_is_kept() {
     let kept = |text: &str| keep(&["10%"], Signal::Logs, &with_trace_ids(&line(text)));
     for problem in ["07:59:00|till|E|no answer", r#"{"stream":"stdout","log":"07:59:00;till;경고;no answer"}"#] {
         assert_eq!(kept(problem).len(), COUNT as usize, "{problem}");
