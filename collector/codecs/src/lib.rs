@@ -35,7 +35,7 @@ mod proxies;
 pub mod remote_write;
 mod renamed_keys;
 mod service_name;
-mod span_marks;
+pub mod span_marks;
 pub mod syslog;
 pub mod translation;
 pub mod zipkin;

@@ -159,3 +159,12 @@ pub const LINE_PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// Longest `_id` of a document, as in Elasticsearch. A document with a longer one is stored without it.
 pub const DOCUMENT_ID_BYTES_MAX: usize = 512;
+
+/// How long a call is remembered at least, so that a span in a later request can be found to repeat it. SDKs export every five seconds.
+pub const RECENT_CALLS_WINDOW: Duration = Duration::from_secs(120);
+/// With more calls than this in that time, the window is shorter. Two generations take 16 MiB at most.
+pub const RECENT_CALLS_MAX: usize = 20_000;
+/// The most calls below one span that are remembered. The earliest is forgotten first.
+pub const RECENT_SIBLINGS_MAX: usize = 16;
+/// How much of a statement is compared across requests.
+pub const RECENT_STATEMENT_BYTES: usize = 128;

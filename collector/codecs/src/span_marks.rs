@@ -7,12 +7,15 @@
 //!
 //! Always true:
 //! - a status that was sent is never changed;
-//! - the result depends on this request alone, so a replay gives the same. Spans of one call end together, and are nearly always
-//!   exported together.
+//! - the result depends on this request alone, so a replay gives the same. A call that an earlier request has reported is found by
+//!   [`RecentCalls`], whose verdict the entry of the write-ahead log keeps.
 //!
 //! Start at [`mark`].
 
 mod model_calls;
+mod recent_calls;
+
+pub use recent_calls::{RecentCalls, ReportedCalls, mark_duplicates};
 
 use crate::new_attributes::{self, NewAttribute, NewKey};
 use basics::TextHash;
@@ -114,9 +117,21 @@ type MarkedRows = Vec<(usize, &'static str)>;
 
 /// The spans that failed without a status, and those that are not counted as calls.
 fn evaluate(batch: &DecodedRecords) -> (MarkedRows, MarkedRows) {
+    let models = ModelCallReader::new(&batch.attributes);
+    let (failures, mut calls) = read_spans(batch, models.as_ref());
+    mark_nested(batch, &mut calls);
+    if let Some(models) = &models {
+        model_calls::mark(batch, models, &mut calls);
+    }
+    mark_siblings(&mut calls);
+    mark_roots(batch, &mut calls);
+    (failures, calls.iter().filter_map(|call| Some((call.row, call.uncounted?))).collect())
+}
+
+/// The spans that failed without a status, and the calls of all senders but proxies.
+fn read_spans<'a>(batch: &'a DecodedRecords, models: Option<&ModelCallReader<'_>>) -> (MarkedRows, Vec<Call<'a>>) {
     let meanings: Vec<Option<Meaning>> = batch.attributes.keys.iter().map(|key| key_meaning(key)).collect();
     let is_proxy: Vec<bool> = batch.streams.iter().map(|stream| stream.proxy().is_some()).collect();
-    let models = ModelCallReader::new(&batch.attributes);
     let mut failures = Vec::new();
     let mut calls = Vec::new();
     let spans = &batch.spans;
@@ -145,19 +160,13 @@ fn evaluate(batch: &DecodedRecords) -> (MarkedRows, MarkedRows) {
                 start: *start,
                 end,
                 facts,
-                is_model_call: models.as_ref().is_some_and(|models| models.read(row).is_some()),
+                is_model_call: models.is_some_and(|models| models.read(row).is_some()),
                 is_failed,
                 uncounted,
             });
         }
     }
-    mark_nested(batch, &mut calls);
-    if let Some(models) = &models {
-        model_calls::mark(batch, models, &mut calls);
-    }
-    mark_siblings(&mut calls);
-    mark_roots(batch, &mut calls);
-    (failures, calls.iter().filter_map(|call| Some((call.row, call.uncounted?))).collect())
+    (failures, calls)
 }
 
 fn read_facts<'a>(batch: &'a DecodedRecords, meanings: &[Option<Meaning>], row: usize) -> Facts<'a> {
@@ -249,13 +258,30 @@ fn find_duplicate(
 ) -> Option<usize> {
     let above = *positions.get(&span_key(inner.ids.0, inner.ids.2)).filter(|above| **above != at)?;
     let outer = calls.get(above).filter(|outer| calling_service(batch, outer) == calling_service(batch, inner))?;
-    match (outer.facts.peer, inner.facts.peer) {
-        _ if inner.uncounted.is_some() || outer.is_model_call => None,
-        (Some(PeerKind::Database | PeerKind::Cache), _) => Some(at),
+    if inner.uncounted.is_some() || outer.is_model_call {
+        return None;
+    }
+    match nested_duplicate(outer.facts.peer, inner.facts.peer)? {
+        Nested::Inner => Some(at),
+        Nested::Outer => Some(above),
+    }
+}
+
+/// One of two calls of which one is the child of the other.
+#[derive(Debug, Clone, Copy)]
+enum Nested {
+    Outer,
+    Inner,
+}
+
+/// The one that is not counted, given what each calls. `None` if they are two calls.
+fn nested_duplicate(outer: Option<PeerKind>, inner: Option<PeerKind>) -> Option<Nested> {
+    match (outer, inner) {
+        (Some(PeerKind::Database | PeerKind::Cache), _) => Some(Nested::Inner),
         // A job queue that is kept in a cache calls both.
         (_, Some(PeerKind::Database | PeerKind::Cache)) => None,
-        (Some(PeerKind::Queue), _) | (Some(PeerKind::External), None) => Some(at),
-        (Some(PeerKind::External) | None, _) => Some(above),
+        (Some(PeerKind::Queue), _) | (Some(PeerKind::External), None) => Some(Nested::Inner),
+        (Some(PeerKind::External) | None, _) => Some(Nested::Outer),
     }
 }
 
@@ -318,12 +344,14 @@ fn mark_roots(batch: &DecodedRecords, calls: &mut [Call<'_>]) {
 
 /// Whether another stream reports the statement of `outer` within its time. `inner` must not have begun before it.
 fn repeats_statement(outer: &Call<'_>, inner: &Call<'_>) -> bool {
-    let outer_statement = outer.facts.statement;
-    let other = inner.facts.statement;
-    // One of them may have a comment appended.
     outer.stream != inner.stream
         && inner.end <= outer.end
-        && (outer_statement.starts_with(other) || other.starts_with(outer_statement))
+        && is_one_statement(outer.facts.statement, inner.facts.statement)
+}
+
+/// One of them may have a comment appended.
+fn is_one_statement(statement: &str, other: &str) -> bool {
+    statement.starts_with(other) || other.starts_with(statement)
 }
 
 fn are_libraries_of_one_process(batch: &DecodedRecords, call: &Call<'_>, other: &Call<'_>) -> bool {

@@ -300,3 +300,28 @@ async fn a_statement_outside_requests_counts_once_if_an_orm_and_its_driver_repor
     let statement = &sender.get("/api/v1/statements").await["statements"][0];
     assert_eq!(each(&statement["services"], "/calls"), json!([4, 1]));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_call_that_two_requests_report_counts_once_also_after_a_replay_and_a_retry_in_another_batch() {
+    let sender = Sender::start();
+    let statement = |library: &str, ids, start, millis| {
+        let mut span = sender.span("shop", CLIENT, ids, start, millis);
+        span["scope"] = json!({ "name": library });
+        span["attributes"] = json!([{ "key": "db.system", "value": { "stringValue": "postgresql" } }]);
+        span
+    };
+    let driver = statement("driver", (1, 3, 2), 2, 5);
+    let orm = statement("orm", (1, 2, 1), 1, 7);
+    let request = sender.span("shop", SERVER, (1, 1, 0), 0, 10);
+    sender.send(std::slice::from_ref(&driver)).await;
+    sender.send(&[request.clone(), orm.clone()]).await;
+    sender.send(&[driver, orm, request]).await;
+    let replayed = Sender { collector: Harness::open(sender.collector.setup().copied()), ..sender };
+    replayed.collector.wait_for_spans().await;
+    for sender in [&sender, &replayed] {
+        let trace = sender.get(&format!("/api/v1/traces/{}", trace_id(1))).await;
+        assert_eq!(each(&trace["spans"], "/uncounted"), json!([null, "duplicate", null]), "{trace}");
+        let graph = sender.get("/api/v1/services/graph?since=1h").await;
+        assert_eq!(each(&graph["edges"], "/requests"), json!([1]), "{graph}");
+    }
+}

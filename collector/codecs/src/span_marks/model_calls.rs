@@ -42,6 +42,26 @@ struct Layer<'a> {
     outer: Option<usize>,
 }
 
+/// The server that a span calls.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Server<'a> {
+    pub(super) host: Option<&'a str>,
+    /// The provider whose API has the path of its URL.
+    pub(super) api: Option<&'static str>,
+}
+
+impl<'a> Server<'a> {
+    pub(super) fn called_in(batch: &'a DecodedRecords, row: usize) -> Server<'a> {
+        let url = find_attribute(batch, row, ["url.full", "http.url"]).unwrap_or("");
+        let url = url.split(['?', '#']).next().unwrap_or(url);
+        let url_host = url.split_once("://").and_then(|(_, rest)| rest.split([':', '/']).next());
+        Server {
+            host: find_attribute(batch, row, ["server.address", "net.peer.name"]).or(url_host),
+            api: API_PATHS.iter().find(|(path, _)| url.ends_with(path)).map(|(_, provider)| *provider),
+        }
+    }
+}
+
 /// Gives the kind `client` to the model calls that were sent as `internal`, and returns their rows.
 pub(super) fn make_client_spans(batch: &mut DecodedRecords) -> Vec<usize> {
     let Some(models) = ModelCallReader::new(&batch.attributes) else { return Vec::new() };
@@ -63,8 +83,7 @@ pub(super) fn mark(batch: &DecodedRecords, models: &ModelCallReader<'_>, calls: 
         .sort_unstable_by_key(|layer| (layer.parent_key(), layer.call.start, Reverse(layer.call.end), layer.call.row));
     link_children(&mut layers);
     link_siblings(batch, &mut layers);
-    let mut duplicates = find_duplicates(&layers);
-    duplicates.extend(find_early_attempts(batch, &layers));
+    let duplicates = find_duplicates(&layers);
     for call in calls.iter_mut().filter(|call| duplicates.contains(&call.row)) {
         call.uncounted = Some(DUPLICATE_CALL);
     }
@@ -72,17 +91,8 @@ pub(super) fn mark(batch: &DecodedRecords, models: &ModelCallReader<'_>, calls: 
 
 impl<'a> Layer<'a> {
     fn new(batch: &'a DecodedRecords, models: &ModelCallReader<'a>, call: &'a Call<'a>) -> Layer<'a> {
-        let url = find_attribute(batch, call.row, ["url.full", "http.url"]).unwrap_or("");
-        let url = url.split(['?', '#']).next().unwrap_or(url);
-        let url_host = url.split_once("://").and_then(|(_, rest)| rest.split([':', '/']).next());
-        Layer {
-            call,
-            service: calling_service(batch, call),
-            model: models.read(call.row),
-            host: find_attribute(batch, call.row, ["server.address", "net.peer.name"]).or(url_host),
-            api: API_PATHS.iter().find(|(path, _)| url.ends_with(path)).map(|(_, provider)| *provider),
-            outer: None,
-        }
+        let Server { host, api } = Server::called_in(batch, call.row);
+        Layer { call, service: calling_service(batch, call), model: models.read(call.row), host, api, outer: None }
     }
 
     /// Spans without a parent all have `None`, and are siblings: outside any span, each library begins a trace of its own.
@@ -219,22 +229,4 @@ fn is_attempt(inner: &Layer<'_>, outer: &Layer<'_>, contents: Contents<'_>) -> b
     let is_retried =
         outer.has_tokens() || (inner.call.is_failed && !outer.call.is_failed && contents.has_successful_call);
     inner.provider() == outer.provider() && !inner.has_tokens() && is_retried
-}
-
-/// Returns the rows of the attempts whose model call was still running at the export.
-///
-/// Their parents are missing. The other calls of their service show that it reports the requests to this API as model calls.
-fn find_early_attempts(batch: &DecodedRecords, layers: &[Layer<'_>]) -> Vec<usize> {
-    let models = layers.iter().filter(|layer| layer.model.is_some());
-    let reported: HashSet<_, TextHash> = models.map(|layer| (layer.service, layer.host.or(layer.provider()))).collect();
-    let ids = batch.trace_id.iter().zip(&batch.span_id);
-    let exported: HashSet<u128, TextHash> = ids.map(|(trace, id)| span_key(trace, id)).collect();
-    let mut rows = Vec::new();
-    for layer in layers.iter().filter(|layer| layer.model.is_none() && layer.api.is_some()) {
-        let is_reported = [layer.host, layer.api].iter().any(|callee| reported.contains(&(layer.service, *callee)));
-        if is_reported && layer.parent_key().is_some_and(|parent| !exported.contains(&parent)) {
-            rows.push(layer.call.row);
-        }
-    }
-    rows
 }

@@ -1,7 +1,9 @@
-//! A call to a language model counts once, whichever libraries report it (issue 72).
+//! A call counts once, whichever libraries report it, and however their spans are divided among requests.
 
 use super::build::RECEIVED;
 use super::spans::{taken, transcoded};
+use crate::span_marks::{RecentCalls, ReportedCalls, mark_duplicates};
+use basics::TenantId;
 use model::{AddedAttribute, AddedAttributes, ModelCallReader, SpanKind, SpanStatus};
 use serde_json::{Value as Json, json};
 use testkit::faulty_disk::Chance;
@@ -76,6 +78,22 @@ fn count(spans: &[SentSpan]) -> Totals {
 
 /// The same for the spans of several pods of one service, which an agent has joined into one request.
 fn count_pods(pods: &[&[SentSpan]]) -> Totals {
+    let mut totals = Totals::default();
+    add_request(pods, &mut RecentCalls::default(), &mut totals);
+    totals
+}
+
+/// The same for spans that come in several requests.
+fn count_requests<'s>(requests: impl IntoIterator<Item = &'s [SentSpan]>) -> Totals {
+    let mut recent = RecentCalls::default();
+    let mut totals = Totals::default();
+    for spans in requests {
+        add_request(&[spans], &mut recent, &mut totals);
+    }
+    totals
+}
+
+fn add_request(pods: &[&[SentSpan]], recent: &mut RecentCalls, totals: &mut Totals) {
     let mut resources = Vec::new();
     for (number, spans) in pods.iter().enumerate() {
         resources.push(json!({
@@ -84,9 +102,10 @@ fn count_pods(pods: &[&[SentSpan]]) -> Totals {
         }));
     }
     let request = json!({ "resourceSpans": resources });
-    let (batch, _) = taken(&transcoded(request.to_string().as_bytes()));
+    let (mut batch, _) = taken(&transcoded(request.to_string().as_bytes()));
+    let repeated = recent.pair(ReportedCalls::read(TenantId(16), &batch), RECEIVED);
+    mark_duplicates(&mut batch, &repeated);
     let models = ModelCallReader::new(&batch.attributes);
-    let mut totals = Totals::default();
     for row in 0..batch.spans.kind.len() {
         let is_uncounted = AddedAttributes(batch.spans.added[row]).has(AddedAttribute::Uncounted);
         if batch.spans.kind[row] == SpanKind::Client.number() && !is_uncounted {
@@ -95,7 +114,6 @@ fn count_pods(pods: &[&[SentSpan]]) -> Totals {
             totals.tokens += models.as_ref().and_then(|models| models.read(row)).map_or(0, |call| call.tokens[0]);
         }
     }
-    totals
 }
 
 /// Draws the overlapping calls of an application with a random set of libraries.
@@ -209,4 +227,59 @@ fn the_tokens_of_a_framework_that_names_itself_as_the_provider_count() {
 fn a_tool_that_is_called_within_a_model_call_is_a_call_of_its_own() {
     let spans = [model_span(2, ROOT, 0, 10), http_span(3, 2, API_URL), http_span(4, 2, "https://pay.test/charge")];
     assert_eq!(count(&spans).calls, 2);
+}
+
+fn statement(library: &'static str, id: u64, parent: u64, times: [u64; 2]) -> SentSpan {
+    let attributes = vec![("db.system", text("postgresql")), ("db.statement", text("select 1"))];
+    SentSpan { library, start: times[0], end: times[1], attributes, ..http_span(id, parent, "") }
+}
+
+#[test]
+fn an_orm_and_its_driver_report_one_call_wherever_their_batches_are_cut() {
+    for (orm_parent, is_nested) in [(ROOT, true), (ROOT, false), (0, false)] {
+        let mut spans = Vec::new();
+        for call in 1..=4 {
+            let start = call * 100;
+            let parent = if is_nested { start } else { orm_parent };
+            spans.push(statement("driver", start + 1, parent, [start + 1, start + 9]));
+            spans.push(statement("orm", start, orm_parent, [start, start + 10]));
+        }
+        spans.push(root_span());
+        for size in 1..=spans.len() {
+            assert_eq!(count_requests(spans.chunks(size)).calls, 4, "{size} spans a request: {spans:?}");
+        }
+        assert_eq!(count_requests(spans.chunks(1).rev()).calls, 4, "{spans:?}");
+    }
+}
+
+#[test]
+fn the_statements_of_one_library_are_never_paired() {
+    let spans = [statement("driver", 2, ROOT, [2, 8]), statement("driver", 3, ROOT, [1, 9])];
+    assert_eq!(count_requests(spans.chunks(1)).calls, 2);
+}
+
+#[test]
+fn a_model_call_counts_once_wherever_its_batches_are_cut() {
+    for has_children in [true, false] {
+        // The first call shows that the service reports model calls.
+        let mut spans = vec![model_span(5, ROOT, 0, 10)];
+        for call in 1..=3 {
+            let id = call * 100;
+            let parent = if has_children { id } else { ROOT };
+            spans.push(SentSpan { start: id + 2, end: id + 3, is_failed: true, ..http_span(id + 2, id + 1, API_URL) });
+            spans.push(SentSpan { start: id + 4, end: id + 5, ..http_span(id + 3, id + 1, API_URL) });
+            spans.push(SentSpan { library: "sdk", start: id + 1, end: id + 9, ..model_span(id + 1, parent, 0, 10) });
+            spans.push(SentSpan { start: id, end: id + 10, ..model_span(id, ROOT, 2, 10) });
+        }
+        spans.push(root_span());
+        for size in 1..=spans.len() {
+            assert_eq!(count_requests(spans.chunks(size)), Totals { calls: 4, failures: 0, tokens: 40 }, "{size}");
+        }
+    }
+}
+
+#[test]
+fn tokens_that_come_in_a_later_request_are_counted() {
+    let spans = [stream_without_usage(3, 2), model_span(2, ROOT, 0, 10)];
+    assert_eq!(count_requests(spans.chunks(1)).tokens, 10);
 }

@@ -28,9 +28,11 @@ use basics::{MemoryBudget, Reservation, TenantId, Timestamp};
 use bytes::Bytes;
 use codecs::inflate::Coding;
 use codecs::otlp::records::RecordLimits;
+use codecs::span_marks::RecentCalls;
 use live_series::LiveSeries;
 use metric_store::MetricStore;
 use model::Telemetry;
+use parking_lot::Mutex;
 use record_store::{RecordStore, RetentionRules};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -57,6 +59,7 @@ pub struct Ingest {
     retention: RetentionRules,
     pace: Option<Pace>,
     series_capacity: Option<Arc<SeriesCapacity>>,
+    recent_calls: Mutex<RecentCalls>,
     /// A store writer takes from the queue, so a small request can be answered once its records are searchable.
     is_fed: bool,
 }
@@ -83,6 +86,7 @@ impl Ingest {
             settings,
             pace: None,
             series_capacity: None,
+            recent_calls: Mutex::default(),
             is_fed: false,
         }
     }
@@ -100,6 +104,7 @@ impl Ingest {
             retention,
             pace: None,
             series_capacity: None,
+            recent_calls: Mutex::default(),
             is_fed: false,
         }
     }

@@ -5,8 +5,10 @@ use crate::record_copies::{Fingerprint, fingerprints};
 use crate::store_queue::PendingRequest;
 use basics::Timestamp;
 use codecs::otlp::records::{RecordLimits, decode_and_read, decode_metrics};
+use codecs::span_marks::{RecentCalls, ReportedCalls, mark_duplicates};
 use log_parser::Bounds;
 use model::{DecodedMetrics, DecodedRecords, Signal, Telemetry};
+use parking_lot::Mutex;
 
 /// A request as its store takes it. Remote write has no such form: its series are written as they are read.
 #[derive(Debug)]
@@ -39,8 +41,14 @@ impl PendingRequest {
             return Ok(*records);
         }
         let bounds = Bounds { received: self.received_at, oldest, head_bytes: self.head_bytes };
-        let batch = decode_and_read(signal, &self.message, &self.rejected, &bounds)?;
+        let mut batch = decode_and_read(signal, &self.message, &self.rejected, &bounds)?;
         self.check_count(batch.len())?;
+        if !self.repeated_calls.is_empty() {
+            let kept = kept_ordinals(self.records, &self.rejected);
+            let rows: Vec<usize> =
+                self.repeated_calls.iter().filter_map(|call| kept.binary_search(call).ok()).collect();
+            mark_duplicates(&mut batch, &rows);
+        }
         Ok(self.identify(signal, batch))
     }
 
@@ -71,6 +79,19 @@ impl PendingRequest {
         };
         self.decoded = Some(Decoded::Records(Box::new(records)));
         Ok(())
+    }
+
+    /// Marks the decoded spans whose calls an earlier request has reported, and notes their ordinals for a replay.
+    pub(crate) fn pair_calls(&mut self, recent: &Mutex<RecentCalls>) {
+        let Some(Decoded::Records(records)) = &mut self.decoded else { return };
+        let reported = ReportedCalls::read(self.tenant, &records.batch);
+        let rows = recent.lock().pair(reported, self.received_at);
+        if rows.is_empty() {
+            return;
+        }
+        mark_duplicates(&mut records.batch, &rows);
+        let kept = kept_ordinals(self.records, &self.rejected);
+        self.repeated_calls = rows.iter().map(|row| kept[*row]).collect();
     }
 
     fn identify(&self, signal: Signal, batch: DecodedRecords) -> IdentifiedRecords {

@@ -50,6 +50,8 @@ const FLAG_AWAITS_VERDICT: u8 = 16;
 const FLAG_VERDICT: u8 = 32;
 /// Spans of other collectors follow.
 const FLAG_REMOTE: u8 = 64;
+/// The ordinals of repeated calls follow.
+const FLAG_REPEATED_CALLS: u8 = 128;
 /// A reason and an ordinal.
 const REJECTION_BYTES: usize = 5;
 
@@ -82,6 +84,8 @@ pub struct IngestEntry {
     pub left_out: Option<OmittedRecords>,
     /// Only in entries of metrics.
     pub series: Option<SeriesNote>,
+    /// The ordinals of the spans whose calls an earlier request has reported, ascending.
+    pub repeated_calls: Vec<u32>,
 }
 
 /// What an entry says about series.
@@ -156,6 +160,7 @@ impl IngestEntry {
         let flags = flag_if(self.has_untimed, FLAG_UNTIMED)
             | flag_if(self.may_be_duplicate, FLAG_MAYBE_DUPLICATE)
             | flag_if(has_written, FLAG_WRITTEN)
+            | flag_if(!self.repeated_calls.is_empty(), FLAG_REPEATED_CALLS)
             | match self.series {
                 None => 0,
                 Some(SeriesNote::Request { awaits_verdict, .. }) => {
@@ -203,6 +208,10 @@ impl IngestEntry {
                 bytes.extend_from_slice(sides);
             }
         }
+        if !self.repeated_calls.is_empty() {
+            let count = u32::try_from(self.repeated_calls.len()).expect("they are among the records");
+            bytes.extend([count].iter().chain(&self.repeated_calls).flat_map(|number| number.to_le_bytes()));
+        }
         bytes
     }
 
@@ -238,6 +247,7 @@ impl IngestEntry {
             (flags & FLAG_WRITTEN != 0).then(|| decode_written(&mut request)).transpose()?.unwrap_or_default();
         let left_out = (version == MASKED_VERSION).then(|| decode_left_out(&mut request)).transpose()?;
         let series = decode_series(flags, &mut request)?;
+        let repeated_calls = if flags & FLAG_REPEATED_CALLS == 0 { Vec::new() } else { decode_ordinals(&mut request)? };
         if rejections.last().is_some_and(|last| last.ordinal >= received) {
             return Err(EntryError::Malformed("a rejection beyond the records"));
         }
@@ -255,6 +265,7 @@ impl IngestEntry {
             written,
             left_out,
             series,
+            repeated_calls,
         };
         Ok((entry, request))
     }
@@ -300,9 +311,14 @@ fn decode_series(flags: u8, rest: &mut &[u8]) -> Result<Option<SeriesNote>, Entr
     }
     let position = u64::from_le_bytes(take(rest)?);
     let unwritten = decode_written(rest)?;
-    let count = u32::from_le_bytes(take(rest)?);
-    let ordinals = (0..count).map(|_| take(rest).map(u32::from_le_bytes)).collect::<Result<_, _>>()?;
+    let ordinals = decode_ordinals(rest)?;
     Ok(Some(SeriesNote::Verdict(SeriesVerdict { position, ordinals, unwritten })))
+}
+
+/// Reads a count, and so many ordinals.
+fn decode_ordinals(rest: &mut &[u8]) -> Result<Vec<u32>, EntryError> {
+    let count = u32::from_le_bytes(take(rest)?);
+    (0..count).map(|_| take(rest).map(u32::from_le_bytes)).collect()
 }
 
 fn take<const COUNT: usize>(rest: &mut &[u8]) -> Result<[u8; COUNT], EntryError> {

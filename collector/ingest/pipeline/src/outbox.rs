@@ -311,6 +311,7 @@ pub fn blank_entry(received_at: Timestamp) -> NewEntry {
         written: codecs::remote_write::WrittenCounts::default(),
         left_out: None,
         series: None,
+        repeated_calls: Vec::new(),
     };
     let slices = vec![header.encode_header().into(), Bytes::from_static(BLANK_REQUEST)];
     NewEntry { kind: entry_kind(Telemetry::Metrics), slices }

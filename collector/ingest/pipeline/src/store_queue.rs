@@ -35,6 +35,8 @@ pub(crate) struct PendingRequest {
     pub(crate) decoded: Option<Decoded>,
     /// Rejected ordinals, ascending.
     pub(crate) rejected: Vec<u32>,
+    /// See [`IngestEntry::repeated_calls`](crate::IngestEntry::repeated_calls).
+    pub(crate) repeated_calls: Vec<u32>,
     /// Records that are to be stored.
     pub(crate) records: u32,
     /// What the decoded records will take in the head.

@@ -261,6 +261,7 @@ impl Ingest {
             written: validation.written,
             left_out,
             series: None,
+            repeated_calls: Vec::new(),
         };
         let receipt = Receipt { rejections: verdict.rejections, ..entry.receipt() };
         let sums = RequestSums { by_rule, ..entry.sums() };
@@ -275,6 +276,7 @@ impl Ingest {
             decoded: None,
             records: entry.records(),
             rejected,
+            repeated_calls: Vec::new(),
             head_bytes: validation.head_bytes,
             reservation: Some(reservation),
             duplicate_check: None,
@@ -286,6 +288,10 @@ impl Ingest {
             Ok(()) => {}
             Err(DecodeError::Wire(error)) => return Err(error.into()),
             Err(error @ DecodeError::Count { .. }) => unreachable!("validation and decoding count alike: {error}"),
+        }
+        if self.signal == Telemetry::Spans {
+            pending.pair_calls(&self.recent_calls);
+            entry.repeated_calls.clone_from(&pending.repeated_calls);
         }
         pending.claim = self.series_capacity.as_ref().map(|capacity| capacity.claim(&pending));
         entry.series = pending.claim.as_ref().map(|claim| SeriesNote::Request {

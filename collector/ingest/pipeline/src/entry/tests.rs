@@ -19,6 +19,7 @@ fn sample() -> IngestEntry {
         written: WrittenCounts::default(),
         left_out: None,
         series: None,
+        repeated_calls: Vec::new(),
     }
 }
 
@@ -116,4 +117,13 @@ proptest! {
             fuzz_entry(&bytes);
         }
     }
+}
+
+#[test]
+fn the_repeated_calls_end_the_header() {
+    let entry = IngestEntry { repeated_calls: vec![1, 7], ..sample() };
+    let bytes = entry.encode_header();
+    assert_eq!((bytes[3], &bytes[49..]), (130, &[2, 0, 0, 0, 1, 0, 0, 0, 7, 0, 0, 0][..]));
+    assert_eq!(IngestEntry::decode(&bytes), Ok((entry, &[][..])));
+    assert_eq!(IngestEntry::decode(&bytes[..bytes.len() - 1]), Err(EntryError::Malformed("truncated")));
 }

@@ -5,7 +5,7 @@
 
 use basics::TenantId;
 use model::conventions::RECORD_ID_KEY;
-use model::{DecodedRecords, Signal, Stream};
+use model::{AddedAttribute, AddedAttributes, DecodedRecords, Signal, Stream};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed, xxh3_128_with_seed};
 
 /// A record that has an id.
@@ -33,6 +33,7 @@ pub(crate) fn fingerprints(signal: Signal, tenant: TenantId, batch: &DecodedReco
         form.extend(batch.time_unix_nano[row].to_le_bytes());
         form.extend(batch.flags[row].to_le_bytes());
         form.extend(xxh3_64(batch.body.get(row).as_bytes()).to_le_bytes());
+        let mut entries = attributes.entries(row);
         match signal {
             Signal::Logs => {
                 form.extend([batch.severity[row], batch.body_kind[row] as u8]);
@@ -43,12 +44,16 @@ pub(crate) fn fingerprints(signal: Signal, tenant: TenantId, batch: &DecodedReco
                 let spans = &batch.spans;
                 form.extend(spans.parent_span_id[row]);
                 form.extend(spans.duration[row].to_le_bytes());
-                form.extend([spans.kind[row], spans.status[row], spans.added[row]]);
+                // This mark depends on the other spans of the request. It is the last attribute.
+                let added = AddedAttributes(spans.added[row]);
+                entries.end -= usize::from(added.has(AddedAttribute::Uncounted));
+                let mark = AddedAttributes(0).with(AddedAttribute::Uncounted);
+                form.extend([spans.kind[row], spans.status[row], added.0 & !mark.0]);
             }
         }
         // A sum does not depend on the order, which changes when an agent keeps attributes in a hash map.
         let mut sum = 0_u64;
-        for entry in attributes.entries(row) {
+        for entry in entries {
             let key = keys[attributes.key[entry] as usize].rotate_left(attributes.kind[entry] as u32);
             let hash = xxh3_64_with_seed(attributes.text.get(entry).as_bytes(), key ^ attributes.bits[entry]);
             sum = sum.wrapping_add(hash);

@@ -34,6 +34,7 @@ fn header(records: u32) -> IngestEntry {
         written: Default::default(),
         left_out: None,
         series: None,
+        repeated_calls: Vec::new(),
     }
 }
 

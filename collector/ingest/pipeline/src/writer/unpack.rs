@@ -101,6 +101,7 @@ pub(super) fn pending_request(
         message,
         decoded: None,
         rejected: header.rejections.iter().map(|rejection| rejection.ordinal).collect(),
+        repeated_calls: header.repeated_calls.clone(),
         records: header.records(),
         head_bytes: header.head_bytes,
         reservation: None,
