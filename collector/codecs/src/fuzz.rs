@@ -123,11 +123,11 @@ pub fn syslog(stream: &[u8]) {
     });
 }
 
-/// A log file: all of it is written in the end.
+/// A log file, or a table: all of it is written in the end.
 pub fn log_file(bytes: &[u8]) {
+    let path = if bytes.len().is_multiple_of(4) { "/var/log/shop.csv" } else { "/var/log/shop.log" };
     translated(Telemetry::Logs, |out| {
-        let mut file =
-            LogFile::new(Origin::new("/var/log/shop.log", None, Vec::new()), FileSettings::in_zone(Zone::Utc), None, 0);
+        let mut file = LogFile::new(Origin::new(path, None, Vec::new()), FileSettings::in_zone(Zone::Utc), None, 0);
         for piece in bytes.chunks(37) {
             file.push(piece, out);
         }

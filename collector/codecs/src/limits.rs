@@ -162,9 +162,9 @@ pub const DOCUMENT_ID_BYTES_MAX: usize = 512;
 
 /// How long a call is remembered at least, so that a span in a later request can be found to repeat it. SDKs export every five seconds.
 pub const RECENT_CALLS_WINDOW: Duration = Duration::from_secs(120);
-/// With more calls than this in that time, the window is shorter. Two generations take 16 MiB at most.
+/// With more calls than this in that time, the window is shorter. Two generations take about 16 MiB then, beside the memory budget.
 pub const RECENT_CALLS_MAX: usize = 20_000;
-/// The most calls below one span that are remembered. The earliest is forgotten first.
-pub const RECENT_SIBLINGS_MAX: usize = 16;
+/// The most calls below one span that are remembered: the batch of an SDK. The earliest is forgotten first.
+pub const RECENT_SIBLINGS_MAX: usize = 512;
 /// How much of a statement is compared across requests.
 pub const RECENT_STATEMENT_BYTES: usize = 128;

@@ -248,9 +248,10 @@ impl LogFile {
         if !may_be_table {
             return None;
         }
-        let table = csv::Table::from_header(&self.settings.decode(line).0)?;
+        let (line, _) = self.settings.decode(line);
+        let table = csv::Table::from_header(&line)?;
         // Any sentence with a comma has the form of a header, so a pipe needs the usual names.
-        (!self.origin.path().is_empty() || table.has_usual_header()).then_some(table)
+        (!self.origin.path().is_empty() || table.is_usual_header(&line)).then_some(table)
     }
 
     fn learn_layouts(&mut self, head: &[u8], written: Timestamp) {

@@ -115,7 +115,7 @@ fn without_date(name: &str) -> &str {
     name
 }
 
-/// Cuts a name before `26-12-31`, `31-12-26` or `261231`, if only numbers and extensions follow.
+/// Cuts a name before `26-12-31` or `31-12-26`, if only numbers and extensions follow. Six digits in a row may be an id.
 fn without_short_date(name: &str) -> &str {
     for (start, _) in name.match_indices(SEPARATORS) {
         let (before, suffix) = name.split_at(start);
@@ -132,15 +132,13 @@ fn without_short_date(name: &str) -> &str {
 
 fn begins_with_short_date(words: &[&str]) -> bool {
     let numbers = match words {
-        [compact, ..] if compact.len() == 6 => [0, 2, 4].map(|at| compact.get(at..at + 2).and_then(parse_two_digits)),
         // A fourth number of two digits or more makes them an address.
         [_, _, _, fourth, ..] if is_number(fourth) && fourth.len() > 1 => return false,
         [first, second, third, ..] => [first, second, third].map(|word| parse_two_digits(word)),
         _ => return false,
     };
     let [Some(first), Some(second), Some(third)] = numbers else { return false };
-    let is_separated = words.first().is_some_and(|word| word.len() == 2);
-    let is_year_last = is_separated && SHORT_YEARS.contains(&third) && is_day_and_month(first, second);
+    let is_year_last = SHORT_YEARS.contains(&third) && is_day_and_month(first, second);
     is_year_last || SHORT_YEARS.contains(&first) && matches!((second, third), (1..=12, 1..=31))
 }
 

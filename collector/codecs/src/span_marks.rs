@@ -15,7 +15,7 @@
 mod model_calls;
 mod recent_calls;
 
-pub use recent_calls::{RecentCalls, ReportedCalls, mark_duplicates};
+pub use recent_calls::{OrphanedCalls, RecentCalls, ReportedCalls, mark_duplicates};
 
 use crate::new_attributes::{self, NewAttribute, NewKey};
 use basics::TextHash;
@@ -268,7 +268,7 @@ fn find_duplicate(
 }
 
 /// One of two calls of which one is the child of the other.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Nested {
     Outer,
     Inner,

@@ -151,11 +151,13 @@ fn a_file_that_is_renamed_between_two_runs_goes_on_at_its_position() {
     let process = start(dir.path(), "");
     let mut writer = Writer { dir: dir.path(), count: 0 };
     writer.write_to("app-running.log");
-    for name in ["app-done.log", "app-filed.log"] {
+    for name in ["app-done.log", "app-filed.log", "app-running.log"] {
         let sender = Sender::start(&process, dir.path(), "-f app-*.log");
         writer.check(&process);
         sender.stop(dir.path());
-        for earlier in ["app-running.log", "app-done.log"].into_iter().filter(|earlier| *earlier != name) {
+        for earlier in
+            ["app-running.log", "app-done.log", "app-filed.log"].into_iter().filter(|earlier| *earlier != name)
+        {
             fs::rename(dir.path().join(earlier), dir.path().join(name)).unwrap_or_default();
         }
         writer.write_to(name);
@@ -182,7 +184,9 @@ fn a_late_line_in_a_renamed_file_is_sent_once_across_a_restart() {
     writer.write_to("app.log.1");
     writer.check(&process);
     sender.stop(dir.path());
-    writer.rotate(false);
+    writer.write_to("app.log.1");
+    fs::rename(dir.path().join("app.log.1"), dir.path().join("app.log.2")).unwrap();
+    fs::rename(dir.path().join("app.log"), dir.path().join("app.log.1")).unwrap();
     writer.write();
     let sender = follow();
     writer.check(&process);

@@ -48,7 +48,7 @@ pub struct Layout {
     /// At least half of the lines with a time have a level.
     has_levels: bool,
     is_mostly_untimed: bool,
-    /// Most times name no zone.
+    /// At least half of the times name no zone.
     is_mostly_zoneless: bool,
     calendar: Calendar,
     /// The guesses that were made so far, one of each kind.
@@ -179,7 +179,8 @@ impl Layout {
         self.fit_if_due(written);
         let header = header(line);
         if let Some((time, around)) = self.find_time(&header, written) {
-            let begins_message = self.is_mostly_zoneless && ends_with_loose_offset(&header, around);
+            let begins_message =
+                self.is_mostly_zoneless && ends_with_loose_offset(&header, around) && !plain::has_level(&header);
             return Some(if begins_message { self.calendar.nearer_reading(time, written) } else { time });
         }
         // Another program may begin to write to the file at any line, as applications do in Tomcat's `catalina.out`.
@@ -228,7 +229,8 @@ impl Layout {
         }
         let times: Vec<_> = self.sample.iter().filter_map(|header| Some(self.find_time(header, written)?.0)).collect();
         self.is_mostly_untimed = self.sample.len() > times.len() * UNTIMED_LINES_PER_TIME_MAX;
-        self.is_mostly_zoneless = 2 * times.iter().filter(|time| time.zone.is_none()).count() >= times.len();
+        let zoneless_count = times.iter().filter(|time| time.zone.is_none()).count();
+        self.is_mostly_zoneless = zoneless_count > 0 && 2 * zoneless_count >= times.len();
         let headers = self.sample.iter().map(String::as_str);
         let records: Vec<_> =
             headers.filter_map(|header| Some((header, self.surroundings(header, written)?))).collect();

@@ -18,8 +18,6 @@ use std::collections::BTreeSet;
 
 /// Excel writes semicolons where the comma is the decimal mark.
 const DELIMITERS: [u8; 3] = *b"\t;,";
-/// A name with more words is more likely a part of a message.
-const NAME_WORDS_MAX: usize = 2;
 /// No time is longer.
 const TIME_BYTES_MAX: usize = 64;
 
@@ -75,10 +73,10 @@ impl Table {
         })
     }
 
-    /// Whether a column is named like a time, a level or a message, and no name is a sentence.
-    pub(super) fn has_usual_header(&self) -> bool {
-        self.header_doubt.is_none()
-            && self.names.iter().all(|name| name.split(' ').count() <= NAME_WORDS_MAX && !name.contains('='))
+    /// Whether its header has the name of a time, a level or a message, and is no sentence.
+    pub(super) fn is_usual_header(&self, line: &str) -> bool {
+        let is_prose = line.contains(", ") || line.contains("; ") || line.contains('=');
+        self.header_doubt.is_none() && !is_prose
     }
 
     /// A first row without a time, above rows that have one, is certainly the header.

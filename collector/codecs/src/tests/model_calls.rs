@@ -103,7 +103,8 @@ fn add_request(pods: &[&[SentSpan]], recent: &mut RecentCalls, totals: &mut Tota
     }
     let request = json!({ "resourceSpans": resources });
     let (mut batch, _) = taken(&transcoded(request.to_string().as_bytes()));
-    let repeated = recent.pair(ReportedCalls::read(TenantId(16), &batch), RECEIVED);
+    let (repeated, orphans) = recent.pair(ReportedCalls::read(TenantId(16), &batch), RECEIVED);
+    recent.remember(orphans, RECEIVED);
     mark_duplicates(&mut batch, &repeated);
     let models = ModelCallReader::new(&batch.attributes);
     for row in 0..batch.spans.kind.len() {
@@ -262,7 +263,8 @@ fn the_statements_of_one_library_are_never_paired() {
 fn a_model_call_counts_once_wherever_its_batches_are_cut() {
     for has_children in [true, false] {
         // The first call shows that the service reports model calls.
-        let mut spans = vec![model_span(5, ROOT, 0, 10)];
+        let first = [http_span(6, 5, API_URL), model_span(5, ROOT, 0, 10)];
+        let mut spans = Vec::new();
         for call in 1..=3 {
             let id = call * 100;
             let parent = if has_children { id } else { ROOT };
@@ -273,7 +275,11 @@ fn a_model_call_counts_once_wherever_its_batches_are_cut() {
         }
         spans.push(root_span());
         for size in 1..=spans.len() {
-            assert_eq!(count_requests(spans.chunks(size)), Totals { calls: 4, failures: 0, tokens: 40 }, "{size}");
+            assert_eq!(
+                count_requests([&first[..]].into_iter().chain(spans.chunks(size))),
+                Totals { calls: 4, failures: 0, tokens: 40 },
+                "{size}"
+            );
         }
     }
 }
@@ -282,4 +288,24 @@ fn a_model_call_counts_once_wherever_its_batches_are_cut() {
 fn tokens_that_come_in_a_later_request_are_counted() {
     let spans = [stream_without_usage(3, 2), model_span(2, ROOT, 0, 10)];
     assert_eq!(count_requests(spans.chunks(1)).tokens, 10);
+}
+
+#[test]
+fn three_layers_and_batches_by_library_report_one_call_each() {
+    let layers = [statement("pg", 4, 3, [3, 7]), statement("knex", 3, 2, [2, 8]), statement("orm", 2, ROOT, [1, 9])];
+    assert_eq!(count_requests([&layers[..1], &layers[1..]]).calls, 1);
+    assert_eq!(count_requests(layers.chunks(1)).calls, 1);
+    let library = |name, margin: u64| -> Vec<SentSpan> {
+        let starts = (1..=40).map(|call| call * 100 + margin);
+        starts.map(|start| statement(name, start, ROOT, [start, start + 50 - 2 * margin])).collect()
+    };
+    assert_eq!(count_requests([&library("driver", 1)[..], &library("orm", 0)]).calls, 40);
+}
+
+#[test]
+fn no_failure_is_lost_to_an_earlier_request() {
+    let failed_orm = SentSpan { is_failed: true, ..statement("orm", 2, ROOT, [1, 9]) };
+    assert_eq!(count_requests([statement("driver", 3, 2, [2, 8]), failed_orm].chunks(1)).failures, 1);
+    let other_server = SentSpan { is_failed: true, ..http_span(4, 3, "http://own.test/v1/chat/completions") };
+    assert_eq!(count_requests([model_span(2, ROOT, 0, 10), other_server].chunks(1)).failures, 1);
 }

@@ -28,7 +28,7 @@ use basics::{MemoryBudget, Reservation, TenantId, Timestamp};
 use bytes::Bytes;
 use codecs::inflate::Coding;
 use codecs::otlp::records::RecordLimits;
-use codecs::span_marks::RecentCalls;
+use codecs::span_marks::{OrphanedCalls, RecentCalls};
 use live_series::LiveSeries;
 use metric_store::MetricStore;
 use model::Telemetry;
@@ -59,7 +59,7 @@ pub struct Ingest {
     retention: RetentionRules,
     pace: Option<Pace>,
     series_capacity: Option<Arc<SeriesCapacity>>,
-    recent_calls: Mutex<RecentCalls>,
+    recent_calls: Arc<Mutex<RecentCalls>>,
     /// A store writer takes from the queue, so a small request can be answered once its records are searchable.
     is_fed: bool,
 }
@@ -86,7 +86,7 @@ impl Ingest {
             settings,
             pace: None,
             series_capacity: None,
-            recent_calls: Mutex::default(),
+            recent_calls: Arc::default(),
             is_fed: false,
         }
     }
@@ -104,7 +104,7 @@ impl Ingest {
             retention,
             pace: None,
             series_capacity: None,
-            recent_calls: Mutex::default(),
+            recent_calls: Arc::default(),
             is_fed: false,
         }
     }
@@ -363,7 +363,7 @@ impl Ingest {
     /// Appends a request to the log. `key` is the one given to [`Retries::begin`](crate::retries::Retries::begin), if
     /// that was called.
     fn append(&self, prepared: PreparedRequest, key: Option<RequestKey>, done: Completion) {
-        let PreparedRequest { sums, masked_key, entry, raw, mut pending, cost, receipt, .. } = prepared;
+        let PreparedRequest { orphans, sums, masked_key, entry, raw, mut pending, cost, receipt, .. } = prepared;
         let mut slices = Vec::with_capacity(raw.len() + 1);
         slices.push(Bytes::from(entry.encode_header()));
         slices.extend(raw);
@@ -396,6 +396,7 @@ impl Ingest {
             is_read_at_once,
         };
         let quotas = self.quotas.clone();
+        let recent_calls = self.recent_calls.clone();
         // The response can be given in two ways, which share it: later by the log, or immediately when the log refuses
         // the entry (it then drops its callback without calling it).
         let responder = Arc::new(parking_lot::Mutex::new(Some((in_flight, done))));
@@ -416,6 +417,9 @@ impl Ingest {
                                 in_flight.ledger.acknowledge(tenant, in_flight.signal, receipt.received, sums)
                             }
                             None => in_flight.ledger.duplicate_check(tenant, in_flight.signal, receipt.received),
+                        }
+                        if let Some(orphans) = orphans {
+                            recent_calls.lock().remember(orphans, pending.received_at);
                         }
                         let pending = PendingRequest { position: position.0, ..pending };
                         queue_durable(in_flight, pending, receipt, done, is_fed);
@@ -529,6 +533,8 @@ struct PreparedRequest {
     /// The body of the entry.
     raw: Vec<Bytes>,
     pending: PendingRequest,
+    /// For spans: the calls that a later request may report again.
+    orphans: Option<OrphanedCalls>,
     /// What it was charged for.
     cost: Cost,
     receipt: Receipt,

@@ -5,7 +5,7 @@ use crate::record_copies::{Fingerprint, fingerprints};
 use crate::store_queue::PendingRequest;
 use basics::Timestamp;
 use codecs::otlp::records::{RecordLimits, decode_and_read, decode_metrics};
-use codecs::span_marks::{RecentCalls, ReportedCalls, mark_duplicates};
+use codecs::span_marks::{OrphanedCalls, RecentCalls, ReportedCalls, mark_duplicates};
 use log_parser::Bounds;
 use model::{DecodedMetrics, DecodedRecords, Signal, Telemetry};
 use parking_lot::Mutex;
@@ -82,16 +82,16 @@ impl PendingRequest {
     }
 
     /// Marks the decoded spans whose calls an earlier request has reported, and notes their ordinals for a replay.
-    pub(crate) fn pair_calls(&mut self, recent: &Mutex<RecentCalls>) {
-        let Some(Decoded::Records(records)) = &mut self.decoded else { return };
+    pub(crate) fn pair_calls(&mut self, recent: &Mutex<RecentCalls>) -> Option<OrphanedCalls> {
+        let Some(Decoded::Records(records)) = &mut self.decoded else { return None };
         let reported = ReportedCalls::read(self.tenant, &records.batch);
-        let rows = recent.lock().pair(reported, self.received_at);
-        if rows.is_empty() {
-            return;
+        let (rows, orphans) = recent.lock().pair(reported, self.received_at);
+        if !rows.is_empty() {
+            mark_duplicates(&mut records.batch, &rows);
+            let kept = kept_ordinals(self.records, &self.rejected);
+            self.repeated_calls = rows.iter().map(|row| kept[*row]).collect();
         }
-        mark_duplicates(&mut records.batch, &rows);
-        let kept = kept_ordinals(self.records, &self.rejected);
-        self.repeated_calls = rows.iter().map(|row| kept[*row]).collect();
+        Some(orphans)
     }
 
     fn identify(&self, signal: Signal, batch: DecodedRecords) -> IdentifiedRecords {

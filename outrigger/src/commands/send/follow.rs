@@ -345,8 +345,11 @@ impl Follower {
         let unread = newer.filter_map(|path| Some((path, OpenFile::new(path).ok()?))).find(|(path, opened)| {
             !opened.head.is_empty() && !self.ended.iter().any(|end| opened.begins_like(end) && ends_at(path, end))
         });
-        if let Some((_, opened)) = unread {
-            return Ok(Some(opened));
+        if let Some((path, opened)) = unread {
+            // A worker has written late lines to it while no process had it open.
+            let inode = opened.file.metadata()?.ino();
+            let end = self.ended.iter().rfind(|end| end.inode == inode && end.head_bytes > 0);
+            return Ok(end.and_then(|end| find(end, vec![path.clone()])).or(Some(opened)));
         }
         if let Some(opened) = self.arrival.position.take().and_then(|position| find(&position, vec![path.clone()])) {
             return Ok(Some(opened));

@@ -12,7 +12,7 @@ use super::follow::{Arrival, FollowedFiles, Follower};
 use super::open_file::{OpenFile, file_identity, find};
 use super::patterns::Argument;
 use super::positions::{self, Position, PositionChange, PositionStore};
-use super::rotation::{is_compressed, live_paths};
+use super::rotation::{is_compressed, live_paths, rotated_files};
 use super::source::{Source, SourceSettings, modified};
 use crate::failure::Failure;
 use glob::Pattern;
@@ -215,7 +215,7 @@ impl Watch {
     /// Takes a path for this process. Returns the file of its position, and where to begin.
     fn claim(&self, path: &Path, begins_at_end: bool) -> Result<(PathBuf, Option<Position>), Failure> {
         let (file, saved) = self.settings.store.claim(path)?;
-        let saved = saved.or_else(|| self.position_before_rename(path));
+        let saved = self.position_before_rename(path, saved).or(saved);
         if saved.is_some() || !begins_at_end {
             return Ok((file, saved));
         }
@@ -228,8 +228,13 @@ impl Watch {
     }
 
     /// How far an earlier run has read the file at a path under another name, unless the follower of that name finishes it.
-    fn position_before_rename(&self, path: &Path) -> Option<Position> {
+    fn position_before_rename(&self, path: &Path, saved: Option<Position>) -> Option<Position> {
         let (earlier, position) = self.orphaned.get(&path.metadata().ok()?.ino())?;
+        // The path's own position counts if it is further in this file, or in a rotated file that must be finished.
+        let is_further = saved.is_some_and(|saved| saved.inode == position.inode && saved.offset >= position.offset);
+        if is_further || saved.is_some_and(|saved| find(&saved, rotated_files(path)).is_some()) {
+            return None;
+        }
         let is_same = !live_paths(path).contains(earlier) && find(position, vec![path.to_owned()]).is_some();
         is_same.then_some(*position)
     }

@@ -3,7 +3,7 @@
 //! The last line of a file was written when the file was last modified. That shows its zone, and its date. The dates of the
 //! earlier lines follow from how often their clock passes midnight.
 
-use crate::limits::{CLOCK_BACK_MAX, LINE_CLOCK_SKEW_MAX, WRITE_DELAY_MAX};
+use crate::limits::{CLOCK_BACK_MAX, WRITE_DELAY_MAX};
 use crate::time_format::{DAY_NANOS, ShownTime, TimeFormat};
 use basics::Timestamp;
 use model::Zone;
@@ -81,14 +81,14 @@ impl Calendar {
         if time.zone.is_none() { self.in_repeated_hour(moment) } else { moment }
     }
 
-    /// When clocks are put back, a time that is well before the previous line's is the second of the two that they show.
+    /// When clocks are put back, they show each time of an hour twice. A large step back begins the second pass.
     fn in_repeated_hour(&self, first: Timestamp) -> Timestamp {
-        if self.previous.is_none_or(|previous| previous.since(first) <= LINE_CLOCK_SKEW_MAX) {
-            return first;
-        }
+        let Some(previous) = self.previous.filter(|previous| *previous > first) else { return first };
         let second = first.saturating_add(HOUR);
-        let put_back_nanos = self.zone().nanos_ahead(first) - self.zone().nanos_ahead(second);
-        if put_back_nanos == DAY_NANOS / 24 { second } else { first }
+        let later_offset = self.zone().nanos_ahead(second);
+        let is_repeated = self.zone().nanos_ahead(first) - later_offset == DAY_NANOS / 24;
+        let is_second_pass = previous.since(first) > HOUR / 2 || self.zone().nanos_ahead(previous) == later_offset;
+        if is_repeated && is_second_pass { second } else { first }
     }
 
     pub(super) fn look_ahead(&mut self, time: ShownTime) {

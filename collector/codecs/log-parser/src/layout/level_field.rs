@@ -24,7 +24,7 @@ const SENTENCE_WORDS: [&str; 12] = [
     "trace",
     "warning",
 ];
-/// Letters for rare levels, which are more often flags. They count in a column that other names have shown to hold levels.
+/// Letters for rare levels, which are more often flags. They count in a column that other letters have shown to hold levels.
 const RARE_LETTERS: [(&str, Level); 2] = [("C", Level::Fatal), ("N", Level::Info)];
 /// Fewer different letters may be a flag, such as `I` and `E` for import and export.
 const EVIDENT_LETTERS_MIN: usize = 3;
@@ -47,6 +47,7 @@ pub(super) struct LevelField {
     pub(super) is_usual: bool,
     /// The writer spells its levels like words of a sentence, as in `10:00:00 Info started`.
     has_lower_case: bool,
+    has_only_letters: bool,
     /// All its names are letters that could mean something else.
     pub(super) may_be_flag: bool,
 }
@@ -104,13 +105,15 @@ impl LevelField {
         let mut with_letters = None;
         for position in LevelField::all() {
             let mut names: Vec<_> = records.iter().filter_map(|(_, line)| position.name(*line)).collect();
-            let rare_count = names.extract_if(.., |name| name.is_rare()).count();
+            let has_only_letters = !names.iter().any(|name| name.is_word());
+            let rare: Vec<_> = names.extract_if(.., |name| name.is_rare()).collect();
+            let rare_count = if has_only_letters { rare.len() } else { 0 };
             if 2 * rare_count > records.len() || !accepts(&names, records.len() - rare_count) {
                 continue;
             }
             let has_lower_case = names.iter().any(|name| has_lower_case(name.text) && !name.may_begin_sentence());
-            let may_be_flag = may_be_flags(&names);
-            let found = LevelField { has_lower_case, may_be_flag, ..position };
+            let may_be_flag = has_only_letters && may_be_flags(&names, &rare);
+            let found = LevelField { has_lower_case, has_only_letters, may_be_flag, ..position };
             if names.iter().any(|name| name.is_word() && !name.is_bare) || with_letters.is_none() && has_lower_case {
                 return Some(found);
             }
@@ -127,6 +130,7 @@ impl LevelField {
                 index,
                 is_usual: false,
                 has_lower_case: false,
+                has_only_letters: false,
                 may_be_flag: false,
             })
         })
@@ -143,7 +147,9 @@ impl LevelField {
     }
 
     fn level_name(self, line: Surroundings<'_>) -> Option<LevelName<'_>> {
-        self.name(line).filter(|name| self.has_lower_case || !name.may_begin_sentence())
+        let name = self.name(line)?;
+        let is_text = !self.has_lower_case && name.may_begin_sentence() || !self.has_only_letters && name.is_rare();
+        (!is_text).then_some(name)
     }
 
     fn name(self, line: Surroundings<'_>) -> Option<LevelName<'_>> {
@@ -164,11 +170,10 @@ fn has_lower_case(text: &str) -> bool {
 }
 
 /// Whether so few letters could mean something else, and that would give records a wrong level of a problem.
-fn may_be_flags(names: &[LevelName<'_>]) -> bool {
+fn may_be_flags(names: &[LevelName<'_>], rare: &[LevelName<'_>]) -> bool {
     let different: BTreeSet<&str> = names.iter().map(|name| name.text).collect();
     different.len() < EVIDENT_LETTERS_MIN
-        && !names.iter().any(|name| name.is_word())
-        && names.iter().any(|name| name.severity >= Level::Warn.lowest().0)
+        && names.iter().chain(rare).any(|name| name.severity >= Level::Warn.lowest().0)
 }
 
 /// Whether the names in one field of so many records are their levels.

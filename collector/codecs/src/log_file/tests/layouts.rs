@@ -198,6 +198,8 @@ fn rare_letters_count_in_a_column_of_levels() {
     let want = [Level::Info, Level::Warn, Level::Fatal, Level::Info, Level::Error].map(Some);
     assert_eq!(levels(&lines("IWCNE")), want);
     assert_eq!(levels(&lines("NNCNN")), [None; 5]);
+    let words = "2027-01-15 16:59:00 Info up\n2027-01-15 16:59:01 Warn slow\n2027-01-15 16:59:02 C:\\app started\n";
+    assert_eq!(levels(words), [Some(Level::Info), Some(Level::Warn), None]);
 }
 
 #[test]
@@ -212,6 +214,8 @@ fn a_number_after_the_time_is_no_zone_among_lines_without_one() {
     let text = "2027-01-15 12:46:41 paid\n2027-01-15 12:46:42 -1000 won refunded\n2027-01-15 12:46:43 paid\n\
         2027-01-15 03:46:44 +0000 from another program\n";
     assert_eq!(times(text), [41, 42, 43, 44].map(|second| format!("2027-01-15T03:46:{second}Z")));
+    let other_program = format!("2027-01-15 03:46:40 +0000 [info]: up\n{text}");
+    assert_eq!(times(&other_program)[0], "2027-01-15T03:46:40Z");
     assert_eq!(times("2027-01-14 12:46:42 -1000 paid\n"), ["2027-01-14T22:46:42Z"]);
 }
 
@@ -225,12 +229,12 @@ fn the_hour_that_repeats_is_read_in_order() {
     let settings = FileSettings::in_zone(Zone::parse("Europe/Berlin").unwrap());
     let mut file = LogFile::new(Origin::new("/shop.log", None, Vec::new()), settings, None, 0);
     let mut out = builder();
-    for clock in ["02:10:00", "02:59:59", "02:59:58", "02:00:01", "02:59:00", "03:00:00"] {
+    for clock in ["02:10:00", "02:59:59", "02:57:00", "02:00:01", "02:59:00", "03:00:00"] {
         file.push(format!("2026-10-25 {clock} INFO paid\n").as_bytes(), &mut out);
     }
     file.finish(&mut out);
     let clocks: Vec<String> = logs(out).iter().map(|record| record[11..19].to_owned()).collect();
-    assert_eq!(clocks, ["00:10:00", "00:59:59", "00:59:58", "01:00:01", "01:59:00", "02:00:00"]);
+    assert_eq!(clocks, ["00:10:00", "00:59:59", "00:57:00", "01:00:01", "01:59:00", "02:00:00"]);
 }
 
 #[test]

@@ -289,10 +289,8 @@ impl Ingest {
             Err(DecodeError::Wire(error)) => return Err(error.into()),
             Err(error @ DecodeError::Count { .. }) => unreachable!("validation and decoding count alike: {error}"),
         }
-        if self.signal == Telemetry::Spans {
-            pending.pair_calls(&self.recent_calls);
-            entry.repeated_calls.clone_from(&pending.repeated_calls);
-        }
+        let orphans = if self.signal == Telemetry::Spans { pending.pair_calls(&self.recent_calls) } else { None };
+        entry.repeated_calls.clone_from(&pending.repeated_calls);
         pending.claim = self.series_capacity.as_ref().map(|capacity| capacity.claim(&pending));
         entry.series = pending.claim.as_ref().map(|claim| SeriesNote::Request {
             budget_bytes: self.budget.limit_bytes(),
@@ -300,7 +298,7 @@ impl Ingest {
         });
         // Prometheus sends metadata, and at times exemplars, in requests without samples.
         let is_empty = pending.records == 0 && validation.written.exemplars == 0 && !validation.has_metadata;
-        Ok(PreparedRequest { is_empty, sums, masked_key, entry, raw, pending, cost: verdict.cost, receipt })
+        Ok(PreparedRequest { is_empty, sums, masked_key, entry, raw, pending, orphans, cost: verdict.cost, receipt })
     }
 
     /// The body of an entry that holds the message. Sets the format and the coding of the request to those of that body.
