@@ -150,9 +150,9 @@ impl HistoryNumbers {
         if let Some(number) = number.filter(|number| is_plausible && **number != NO_SERIES) {
             static NAMES: LazyLock<[Arc<str>; 2]> = LazyLock::new(|| ["trace_id".into(), "span_id".into()]);
             let mut labels = Vec::with_capacity(NAMES.len());
-            labels.push((NAMES[0].clone(), hex::encode(exemplar.trace_id).into()));
+            labels.push((NAMES[0].clone(), hex_text(&exemplar.trace_id)));
             if exemplar.span_id != [0; 8] {
-                labels.push((NAMES[1].clone(), hex::encode(exemplar.span_id).into()));
+                labels.push((NAMES[1].clone(), hex_text(&exemplar.span_id)));
             }
             let labels = LabelSet::new(labels);
             sink.append_exemplar(*number, &Exemplar { time_ms: time.as_millis(), value: exemplar.value, labels });
@@ -165,6 +165,13 @@ impl HistoryNumbers {
             sink.append(*number, time_ms, STALE);
         }
     }
+}
+
+/// An id of at most 16 bytes in hexadecimal, in one allocation.
+fn hex_text(id: &[u8]) -> Arc<str> {
+    let digits = &mut [0; 32][..2 * id.len()];
+    hex::encode_to_slice(id, digits).expect("each byte has two digits");
+    str::from_utf8(digits).expect("digits are ASCII").into()
 }
 
 /// Ends the series of a value that was restored, whose numbers in the history are not known.

@@ -223,6 +223,11 @@ impl OpenSamples {
         PackedSamples { rest: &self.bytes, ..PackedSamples::default() }
     }
 
+    /// For reading one range of time after another, in ascending order.
+    pub(crate) fn ranges(&self) -> SampleRanges<'_> {
+        SampleRanges { open: self, unread: self.packed(), lateness_ms: i64::MAX }
+    }
+
     /// The times of all samples, in order of arrival.
     pub(crate) fn each_time(&self) -> impl Iterator<Item = i64> {
         self.packed().map(|sample| sample.time_ms)
@@ -237,10 +242,48 @@ impl OpenSamples {
         slice: &mut Samples,
         each: &mut dyn FnMut(&Samples) -> Result<(), E>,
     ) -> Result<(), E> {
+        self.ranges().unpack(first_ms, last_ms, slice, each)
+    }
+}
+
+/// Unpacks ranges of time in ascending order. A series that was imported has many days, and each day is a part of its own.
+pub(crate) struct SampleRanges<'a> {
+    open: &'a OpenSamples,
+    /// All samples before these are older than the last range.
+    unread: PackedSamples<'a>,
+    /// No sample is older than one that arrived before it by more than this.
+    lateness_ms: i64,
+}
+
+impl SampleRanges<'_> {
+    /// Reads all times once, so that each range then reads only as far as it must.
+    pub(crate) fn measure_lateness(&mut self) {
+        let mut newest_ms = i64::MIN;
+        self.lateness_ms = 0;
+        for time_ms in self.open.each_time() {
+            newest_ms = newest_ms.max(time_ms);
+            self.lateness_ms = self.lateness_ms.max(newest_ms.saturating_sub(time_ms));
+        }
+    }
+
+    /// Like [`OpenSamples::unpack`].
+    pub(crate) fn unpack<E>(
+        &mut self,
+        first_ms: i64,
+        last_ms: i64,
+        slice: &mut Samples,
+        each: &mut dyn FnMut(&Samples) -> Result<(), E>,
+    ) -> Result<(), E> {
         slice.clear();
+        let mut ahead = self.unread.clone();
+        while ahead.next().is_some_and(|sample| sample.time_ms < first_ms) {
+            self.unread = ahead.clone();
+        }
         let is_wanted = |sample: &PackedSample<'_>| (first_ms..=last_ms).contains(&sample.time_ms);
-        let Some(extension) = &self.extension else {
-            for sample in self.packed() {
+        let end_ms = if self.lateness_ms == i64::MAX { i64::MAX } else { last_ms.saturating_add(self.lateness_ms) };
+        let candidates = self.unread.clone().take_while(|sample| sample.time_ms <= end_ms);
+        let Some(extension) = &self.open.extension else {
+            for sample in candidates {
                 if is_wanted(&sample) {
                     slice.times_ms.push(sample.time_ms);
                     slice.values.push(sample.value);
@@ -249,7 +292,7 @@ impl OpenSamples {
             put_in_order(slice);
             return each(slice);
         };
-        let mut wanted: Vec<PackedSample<'_>> = self.packed().filter(is_wanted).collect();
+        let mut wanted: Vec<PackedSample<'_>> = candidates.filter(is_wanted).collect();
         let mut counts: usize = 0;
         wanted.sort_by_key(|sample| sample.time_ms);
         for PackedSample { time_ms, start_ms, value, histogram } in wanted {
@@ -268,7 +311,7 @@ impl OpenSamples {
 }
 
 /// The bytes that are still to be read, and what their next sample is compared with.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct PackedSamples<'a> {
     rest: &'a [u8],
     time_ms: i64,

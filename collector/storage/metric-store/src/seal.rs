@@ -1,6 +1,7 @@
 //! Writes a frozen head as parts: one for each tenant and day, with the series sorted by their labels.
 
 use crate::head::Slot;
+use crate::open_samples::SampleRanges;
 use basics::{Disk, TenantId};
 use engine::series::{
     LabelTexts, RowKinds, SeriesColumns, SeriesSettings, SeriesWriter, WrittenSeries, compare_labels,
@@ -40,9 +41,10 @@ pub(crate) fn write_slots(
         }
     }
     for (tenant, series) in tenants {
+        let mut long = long_series(&series);
         for day in days(&series) {
             out.write_part(tenant, day, &mut |disk, dir| {
-                let written = write_day(disk, dir, &series, day, settings)?;
+                let written = write_day(disk, dir, &series, &mut long, day, settings)?;
                 Ok(written.map(|written| written.into_part(positions.clone())))
             })?;
         }
@@ -50,26 +52,28 @@ pub(crate) fn write_slots(
     Ok(())
 }
 
-fn write_day(
+fn write_day<'a>(
     disk: &dyn Disk,
     dir: &Path,
-    series: &[&Slot],
+    series: &[&'a Slot],
+    long: &mut BTreeMap<usize, SampleRanges<'a>>,
     day: i32,
     settings: SeriesSettings,
 ) -> Result<Option<WrittenSeries>, PartError> {
     let start = i64::from(day) * MILLIS_PER_DAY;
     let range = (start, start + MILLIS_PER_DAY - 1);
-    let of_day = series.iter().filter_map(|slot| Some((&slot.labels, slot.open.as_deref()?)));
-    let of_day = of_day.filter(|(_, open)| open.meets(RowKinds::ALL, range));
-    let columns = of_day.clone().map(|(_, open)| open.columns()).max().unwrap_or(SeriesColumns::Basic);
+    let of_day =
+        series.iter().enumerate().filter_map(|(index, slot)| Some((index, &slot.labels, slot.open.as_deref()?)));
+    let of_day = of_day.filter(|(_, _, open)| open.meets(RowKinds::ALL, range));
+    let columns = of_day.clone().map(|(_, _, open)| open.columns()).max().unwrap_or(SeriesColumns::Basic);
     let mut writer = SeriesWriter::create(disk, dir, settings, columns)?;
     let mut texts = TextNumbers::default();
     let mut labels = Vec::new();
     let mut slice = Samples::default();
-    for (label_set, open) in of_day {
+    for (index, label_set, open) in of_day {
         labels.clear();
         texts.number(writer.texts(), label_set, &mut labels);
-        open.unpack(range.0, range.1, &mut slice, &mut |samples| {
+        long.get_mut(&index).unwrap_or(&mut open.ranges()).unpack(range.0, range.1, &mut slice, &mut |samples| {
             writer.push(&labels, samples, 0..samples.times_ms.len())
         })?;
         writer.push_exemplars(&labels, &open.exemplars(range).cloned().collect::<Vec<Exemplar>>())?;
@@ -117,6 +121,20 @@ fn compare_series(slots: &[Slot], left: &SortedSeries, right: &SortedSeries) -> 
     let left = &slots[left.index as usize];
     let right = &slots[right.index as usize];
     left.tenant.cmp(&right.tenant).then_with(|| compare_labels(&left.labels, &right.labels))
+}
+
+/// The series with samples of many days, by their index. Each day would otherwise read all their samples.
+fn long_series<'a>(series: &[&'a Slot]) -> BTreeMap<usize, SampleRanges<'a>> {
+    let mut long = BTreeMap::new();
+    for (index, slot) in series.iter().enumerate() {
+        let Some(open) = slot.open.as_deref() else { continue };
+        if open.times_ms.1.saturating_sub(open.times_ms.0) > 2 * MILLIS_PER_DAY {
+            let mut ranges = open.ranges();
+            ranges.measure_lateness();
+            long.insert(index, ranges);
+        }
+    }
+    long
 }
 
 /// The days that the series have samples or exemplars of.

@@ -208,42 +208,51 @@ impl VariableForm {
 
     /// The form of the values of both.
     pub fn joined(&self, other: &VariableForm) -> VariableForm {
+        if self == other {
+            return *self;
+        }
         let left = self.beginning();
         let right = other.beginning();
-        let head = common(left.bytes().iter().zip(right.bytes()));
-        let left_end = self.end_behind(head);
-        let right_end = other.end_behind(head);
-        let tail = common(left_end.bytes().iter().rev().zip(right_end.bytes().iter().rev()));
-        let (left_set, left_bytes) = self.between_known(head, tail);
-        let (right_set, right_bytes) = other.between_known(head, tail);
-        let between = left_set.or(right_set);
-        let end = left_end.bytes();
-        VariableForm::new(&left.bytes()[..head], between, left_bytes.min(right_bytes), &end[end.len() - tail..])
+        let head = left.common_prefix(right);
+        let left_end = self.end_behind(left, head);
+        let right_end = other.end_behind(right, head);
+        let tail = left_end.common_suffix(right_end);
+        let (left_set, left_bytes) = self.between_known(left.after(head), left_end.before_last(tail));
+        let (right_set, right_bytes) = other.between_known(right.after(head), right_end.before_last(tail));
+        let known = left.first(head).number | left_end.after(left_end.length - tail).number << (8 * KNOWN_BYTES_MAX);
+        VariableForm {
+            between: left_set.or(right_set),
+            shortest: capped_length(left_bytes.min(right_bytes)),
+            head_bytes: capped_length(head),
+            tail_bytes: capped_length(tail),
+            known: known.to_le_bytes(),
+        }
     }
 
     /// The known prefix of all values; for a single value, all of it.
     fn beginning(&self) -> KnownBytes {
-        let tail = if self.between.is_empty() { self.tail() } else { &[] };
-        KnownBytes::new(self.head(), tail)
+        let head = self.known_bytes().first(usize::from(self.head_bytes));
+        if self.between.is_empty() { head.followed_by(self.known_tail()) } else { head }
     }
 
-    /// The known suffix of all values, without their first `head` bytes.
-    fn end_behind(&self, head: usize) -> KnownBytes {
-        if self.between.is_empty() {
-            KnownBytes::new(&self.beginning().bytes()[head..], &[])
-        } else {
-            KnownBytes::new(self.tail(), &[])
-        }
+    /// The known suffix of all values, without the first `head` bytes of their `beginning`.
+    fn end_behind(&self, beginning: KnownBytes, head: usize) -> KnownBytes {
+        if self.between.is_empty() { beginning.after(head) } else { self.known_tail() }
     }
 
-    /// The characters between the first `head` and the last `tail` bytes, and their minimum length in bytes.
-    fn between_known(&self, head: usize, tail: usize) -> (CharacterSet, usize) {
-        let begin = self.beginning();
-        let begin = if self.between.is_empty() { &[] } else { &begin.bytes()[head..] };
-        let end = self.end_behind(head);
-        let end = &end.bytes()[..end.bytes().len() - tail];
-        let set = self.between.or(CharacterSet::from_bytes(begin)).or(CharacterSet::from_bytes(end));
-        (set, begin.len() + self.shortest() + end.len())
+    /// The characters between a shorter head and tail, and their minimum length in bytes, given what those leave of both ends.
+    fn between_known(&self, begin: KnownBytes, end: KnownBytes) -> (CharacterSet, usize) {
+        // Both ends of a single value are the same bytes.
+        let begin = if self.between.is_empty() { begin.first(0) } else { begin };
+        (self.between.or(begin.characters()).or(end.characters()), begin.length + self.shortest() + end.length)
+    }
+
+    fn known_tail(&self) -> KnownBytes {
+        self.known_bytes().after(KNOWN_BYTES_MAX).first(usize::from(self.tail_bytes))
+    }
+
+    fn known_bytes(&self) -> KnownBytes {
+        KnownBytes { number: u128::from_le_bytes(self.known), length: self.known.len() }
     }
 }
 
@@ -252,29 +261,55 @@ fn capped_length(length: usize) -> u8 {
     u8::try_from(length.min(SHORTEST_MAX)).unwrap_or(u8::MAX)
 }
 
-/// Bytes that are known, on the stack.
+/// Up to 16 bytes as a little-endian number. Each row group joins its forms anew, and copies of unknown length would take most of that time.
+#[derive(Clone, Copy)]
 struct KnownBytes {
-    bytes: [u8; 2 * KNOWN_BYTES_MAX],
+    /// Zero behind `length`.
+    number: u128,
     length: usize,
 }
 
 impl KnownBytes {
-    /// Concatenates two pieces.
-    fn new(first: &[u8], second: &[u8]) -> KnownBytes {
-        let mut bytes = [0; 2 * KNOWN_BYTES_MAX];
-        let length = first.len() + second.len();
-        bytes[..first.len()].copy_from_slice(first);
-        bytes[first.len()..length].copy_from_slice(second);
-        KnownBytes { bytes, length }
+    fn first(self, length: usize) -> KnownBytes {
+        KnownBytes { number: self.number & !u128::MAX.unbounded_shl(bits(length)), length }
     }
 
-    fn bytes(&self) -> &[u8] {
-        &self.bytes[..self.length]
+    fn after(self, length: usize) -> KnownBytes {
+        KnownBytes { number: self.number.unbounded_shr(bits(length)), length: self.length - length }
+    }
+
+    fn before_last(self, length: usize) -> KnownBytes {
+        self.first(self.length - length)
+    }
+
+    fn followed_by(self, next: KnownBytes) -> KnownBytes {
+        let number = self.number | next.number.unbounded_shl(bits(self.length));
+        KnownBytes { number, length: self.length + next.length }
+    }
+
+    /// How many bytes both begin with, up to [`KNOWN_BYTES_MAX`].
+    fn common_prefix(self, other: KnownBytes) -> usize {
+        let equal_bytes = (self.number ^ other.number).trailing_zeros() as usize / 8;
+        equal_bytes.min(self.length).min(other.length).min(KNOWN_BYTES_MAX)
+    }
+
+    /// How many bytes both end with, up to [`KNOWN_BYTES_MAX`].
+    fn common_suffix(self, other: KnownBytes) -> usize {
+        let equal_bytes = (self.right_aligned() ^ other.right_aligned()).leading_zeros() as usize / 8;
+        equal_bytes.min(self.length).min(other.length).min(KNOWN_BYTES_MAX)
+    }
+
+    fn right_aligned(self) -> u128 {
+        self.number.unbounded_shl(u128::BITS - bits(self.length))
+    }
+
+    fn characters(self) -> CharacterSet {
+        CharacterSet::from_bytes(&self.number.to_le_bytes()[..self.length])
     }
 }
 
-fn common<'a>(pairs: impl Iterator<Item = (&'a u8, &'a u8)>) -> usize {
-    pairs.take(KNOWN_BYTES_MAX).take_while(|(left, right)| left == right).count()
+fn bits(bytes: usize) -> u32 {
+    8 * u32::from(capped_length(bytes))
 }
 
 #[cfg(test)]

@@ -47,3 +47,23 @@ fn a_sample_of_a_regular_series_takes_two_bytes_or_less() {
     assert!(open.bytes.len() < 2_050, "{} bytes", open.bytes.len());
     assert_eq!(size_of::<OpenSamples>(), 80, "each series with a sample takes it");
 }
+
+#[test]
+fn ranges_in_ascending_order_have_all_their_samples_however_late_those_came() {
+    for lateness in [0, 3, 70, 1_000] {
+        let mut open = OpenSamples::new();
+        for number in 0..1_000 {
+            let time_ms = number - if number % 7 == 0 { lateness } else { 0 };
+            open.push(Sample { time_ms, start_ms: 0, value: SampleValue::Float(number as f64) });
+        }
+        let mut ranges = open.ranges();
+        ranges.measure_lateness();
+        for first_ms in (-1_000..1_000).step_by(50) {
+            let mut found = Samples::default();
+            let mut want = Samples::default();
+            ranges.unpack::<()>(first_ms, first_ms + 49, &mut found, &mut |_| Ok(())).unwrap();
+            open.unpack::<()>(first_ms, first_ms + 49, &mut want, &mut |_| Ok(())).unwrap();
+            assert_eq!((found.times_ms, found.values), (want.times_ms, want.values), "{lateness} {first_ms}");
+        }
+    }
+}
