@@ -18,7 +18,7 @@ pub(crate) mod side;
 pub(crate) use settings::VersusSettings;
 
 use crate::harness::load::in_parallel;
-use crate::harness::process::{process_cpu, process_peak_memory_mib, with_cpu};
+use crate::harness::process::{busiest_thread_share, process_cpu, process_peak_memory_mib, with_cpu};
 use crate::harness::server::outrigger_binary;
 use crate::harness::stats::{median, millis, seconds_per_million};
 use crate::harness::time::DAY;
@@ -80,6 +80,7 @@ fn measure_round(sides: &[Side], input: &Input, title: &str, run: &mut Run) -> i
         let cpu = seconds_per_million(process_cpu(side.id())?, input.records);
         let table = run.table(title);
         table.add("ingestion, CPU s per million records", side.name, cpu);
+        table.add("ingestion, % of it on the busiest thread", side.name, 100.0 * busiest_thread_share(side.id())?);
         table.add("disk space, bytes per record", side.name, side.stored_bytes()? as f64 / input.records as f64);
         table.add("memory before any query, MiB", side.name, process_peak_memory_mib(side.id())?);
     }

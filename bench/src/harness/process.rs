@@ -32,6 +32,17 @@ pub(crate) fn with_cpu<T>(process_id: u32, work: impl FnOnce() -> io::Result<T>)
     Ok((result, process_cpu(process_id)?.saturating_sub(before)))
 }
 
+/// The part of a process's CPU time that its busiest running thread has used. One over it bounds what further cores can add.
+pub(crate) fn busiest_thread_share(id: u32) -> io::Result<f64> {
+    let mut busiest = Duration::ZERO;
+    for thread in fs::read_dir(format!("/proc/{id}/task"))? {
+        // A thread may end meanwhile.
+        let Ok(nanos) = number_in(&format!("{}/schedstat", thread?.path().display()), "") else { continue };
+        busiest = busiest.max(Duration::from_nanos(nanos));
+    }
+    Ok(busiest.div_duration_f64(process_cpu(id)?))
+}
+
 /// Memory that a process holds at this moment.
 pub(crate) fn process_memory_mib(id: u32) -> io::Result<f64> {
     Ok(number_in(&format!("/proc/{id}/status"), "VmRSS:")? as f64 / 1024.0)

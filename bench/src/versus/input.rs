@@ -10,7 +10,7 @@ use crate::harness::time::{DAY, yesterday};
 use crate::workloads::mixed_fleet::{LinePlan, MixedFleet};
 use crate::workloads::random::Random;
 use crate::workloads::real_lines::{Lines, REQUEST_RECORDS};
-use crate::workloads::request_lines::{self, Line};
+use crate::workloads::request_lines::{self, Line, LineCount};
 use crate::workloads::requests;
 use basics::Timestamp;
 use model::TimeRange;
@@ -54,7 +54,8 @@ impl Input {
     pub(super) fn prepare(workload: Workload, settings: &VersusSettings, run: &mut Run) -> io::Result<Input> {
         let records = run.size(settings.records.unwrap_or(FIELD_RECORDS_DEFAULT));
         let start = yesterday();
-        let generate = |encode: &dyn Fn(&[Line]) -> Vec<u8>| request_lines::generate(records, start, encode);
+        let count = LineCount { records, request_records: settings.request_records };
+        let generate = |encode: &dyn Fn(&[Line]) -> Vec<u8>| request_lines::generate(count, start, encode);
         let with_fields = |render: fn(&Line) -> String, replacements: &[(&str, &str)]| {
             let queries = queries::read("fields.txt", replacements)?;
             let ours = generate(&|lines| requests::otlp(lines, render));

@@ -1,6 +1,7 @@
 //! The command line of `bench versus`.
 
 use crate::workloads::mixed_fleet::FieldEncoding;
+use crate::workloads::real_lines::REQUEST_RECORDS;
 use clap::{Parser, ValueEnum, value_parser};
 use std::path::PathBuf;
 
@@ -54,6 +55,9 @@ pub(crate) struct VersusSettings {
     /// Records that each side gets in a round. The default is a million, or two million text lines.
     #[arg(long, value_parser = value_parser!(u64).range(100..))]
     pub(crate) records: Option<u64>,
+    /// The lines of each request, except for text lines and the mixed fleet.
+    #[arg(long, default_value_t = REQUEST_RECORDS, value_parser = value_parser!(u64).range(1..))]
+    pub(super) request_records: u64,
     /// Draws the services, fields, nesting, types and skew of the mixed fleet. Seed 0 has 40 services and 960 fields.
     #[arg(long, default_value_t = 0)]
     pub(crate) seed: u64,

@@ -5,7 +5,7 @@
 use crate::harness::time::SPAN;
 use crate::workloads::mixed_fleet::KNOWN_REQUEST_ID;
 use crate::workloads::random::Random;
-use crate::workloads::real_lines::{METHODS, REQUEST_RECORDS, ROUTES};
+use crate::workloads::real_lines::{METHODS, ROUTES};
 use basics::Timestamp;
 
 pub(crate) const SERVICES: [&str; 16] = [
@@ -32,17 +32,25 @@ pub(crate) struct Line {
     ip: String,
 }
 
+/// How many lines are made, and how they are divided among requests.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct LineCount {
+    pub(crate) records: u64,
+    pub(crate) request_records: u64,
+}
+
 /// Returns the requests, each made by `encode` from a batch of lines. The lines are the same in every call.
-pub(crate) fn generate(records: u64, start: Timestamp, encode: &dyn Fn(&[Line]) -> Vec<u8>) -> Vec<Vec<u8>> {
+pub(crate) fn generate(count: LineCount, start: Timestamp, encode: &dyn Fn(&[Line]) -> Vec<u8>) -> Vec<Vec<u8>> {
+    let LineCount { records, request_records } = count;
     let mut random = Random::new(0);
     let mut line = |number: u64| {
         let nanos = start.saturating_add(SPAN.mul_f64((number as f64 + random.fraction()) / records as f64)).0;
         let id = if number == records / 2 { KNOWN_REQUEST_ID } else { random.next() };
         Line::draw(Timestamp(nanos - nanos % 1_000_000), id, &mut random)
     };
-    (0..records.div_ceil(REQUEST_RECORDS))
+    (0..records.div_ceil(request_records))
         .map(|batch| {
-            let numbers = batch * REQUEST_RECORDS..records.min((batch + 1) * REQUEST_RECORDS);
+            let numbers = batch * request_records..records.min((batch + 1) * request_records);
             encode(&numbers.map(&mut line).collect::<Vec<_>>())
         })
         .collect()

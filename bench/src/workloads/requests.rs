@@ -8,12 +8,24 @@ const NANOS_PER_SECOND: u64 = 1_000_000_000;
 
 /// Each line is a bare body, as an agent delivers it.
 pub(crate) fn otlp(lines: &[Line], render: fn(&Line) -> String) -> Vec<u8> {
+    let by_service = SERVICES.map(|service| (service.to_owned(), service_lines(lines, service).collect()));
+    otlp_by_service(&by_service, render)
+}
+
+/// Like [`otlp`], with the lines spread evenly over so many services, from `service-0` on.
+pub(crate) fn otlp_of_many(lines: &[Line], service_count: usize, render: fn(&Line) -> String) -> Vec<u8> {
+    let lines_of = |number: usize| lines.iter().skip(number).step_by(service_count).collect();
+    let by_service: Vec<_> = (0..service_count).map(|number| (format!("service-{number}"), lines_of(number))).collect();
+    otlp_by_service(&by_service, render)
+}
+
+fn otlp_by_service(by_service: &[(String, Vec<&Line>)], render: fn(&Line) -> String) -> Vec<u8> {
     let mut request = Vec::new();
-    for service in SERVICES {
+    for (service, lines) in by_service.iter().filter(|(_, lines)| !lines.is_empty()) {
         let mut resource = Vec::new();
         let mut records = Vec::new();
         let mut resource_logs = Vec::new();
-        for line in service_lines(lines, service) {
+        for line in lines {
             let mut record = Vec::new();
             put_message(&mut record, 5, &text(&render(line)));
             put_fixed64(&mut record, 11, line.time.0.unsigned_abs());
