@@ -20,7 +20,6 @@ use std::{fs, io};
 
 const ROUNDS: u32 = 3;
 const WITHOUT_MASKING: &str = "mask: { credentials: false }";
-const PARSE_COLUMNS: &str = r"regex /^[^|]+\|(?<level>\w+)\|\w+\|\w+ (?<route>[^|]+)\|(?<status>\d+)\|/";
 
 /// The settings of a run.
 #[derive(Debug, Parser)]
@@ -37,7 +36,7 @@ pub(crate) struct RulesSettings {
 enum Case {
     /// Ten ingestion rules, of which one parses every line.
     Rules,
-    /// A rule that parses lines for each of 200 services, beside one for each of 20.
+    /// A rule that parses JSON for each of 200 services, beside one for each of 20.
     Services,
     /// The default masking, on lines without a secret. One line in a hundred has the word `token`.
     Masking,
@@ -77,7 +76,7 @@ pub(crate) fn measure(settings: &RulesSettings, run: &mut Run) -> io::Result<()>
             },
             Case::Services => Comparison {
                 label: "200 services with a rule each, or 20",
-                render: Line::columns,
+                render: Line::json,
                 with: Setup::with_rule_for_each(200, run.dir())?,
                 without: Setup::with_rule_for_each(20, run.dir())?,
                 checked_rule: None,
@@ -98,9 +97,7 @@ impl Setup {
     fn with_rule_for_each(service_count: usize, dir: &Path) -> io::Result<Setup> {
         let mut rules = "rules:\n".to_owned();
         for number in 0..service_count {
-            rules += &format!(
-                "  - {{ name: r{number}, query: service=service-{number}, steps: [parse: '{PARSE_COLUMNS}'] }}\n"
-            );
+            rules += &format!("  - {{ name: r{number}, query: service=service-{number}, steps: [parse: json] }}\n");
         }
         let path = dir.join(format!("rules-{service_count}.yaml"));
         fs::write(&path, rules)?;
