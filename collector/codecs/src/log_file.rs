@@ -34,6 +34,7 @@ use crate::translation::{Piece, RequestBuilder, piece_length};
 use basics::Timestamp;
 use entry::{Entry, Wrapper};
 use framing::{Cell, Framing};
+use log_parser::access::RequestLine;
 use log_parser::layout::Layout;
 use log_parser::{LineReader, crash};
 use model::{LineSyntax, Zone};
@@ -229,7 +230,7 @@ impl LogFile {
     pub fn learn(&mut self, head: &[u8], written: Timestamp) {
         if self.unfinished.1 > 0 {
             self.framing = Framing::from_head(head);
-            let header = whole_lines(head).find(|line| !csv::is_separator_hint(line));
+            let header = whole_lines(head).find(|line| !csv::is_preamble(line));
             self.read_header(header.unwrap_or_default());
         }
         self.learn_layouts(head, written);
@@ -432,7 +433,10 @@ impl LogFile {
         let zone = self.zone();
         let index = self.writer_index(entry);
         match LineSyntax::new(entry.text.as_bytes()) {
-            LineSyntax::Plain => self.writer(index).layout.time(&entry.text, written),
+            LineSyntax::Plain => self.writer(index).layout.time(&entry.text, written).or_else(|| {
+                // An access log may have any fields before its time.
+                RequestLine::find(&entry.text).and_then(|_| self.reader.time(&entry.text, zone))
+            }),
             LineSyntax::Logfmt => {
                 self.reader.time(&entry.text, zone).or_else(|| self.writer(index).layout.time(&entry.text, written))
             }
@@ -442,6 +446,13 @@ impl LogFile {
 
     /// The time of the first whole line that has one. A banner before it was written just as long ago.
     fn first_time(&mut self, bytes: &[u8], now: Timestamp) -> Option<Timestamp> {
+        let header = whole_lines(bytes).find(|line| !csv::is_preamble(line));
+        // The rows of a table have their times in columns, whatever their text mentions.
+        if self.table.is_some()
+            || self.unfinished.1 == 0 && header.is_some_and(|line| self.header_table(line).is_some())
+        {
+            return None;
+        }
         let written = self.modified.unwrap_or(now);
         whole_lines(bytes.get(..LINE_LOOK_AHEAD_BYTES).unwrap_or(bytes)).find_map(|line| {
             let entry = self.open(&self.settings.decode(line).0, written);
@@ -463,7 +474,7 @@ impl LogFile {
         let written = self.modified.unwrap_or(out.now());
         let bytes = buffer.get(..length).unwrap_or_default();
         let (line, mut has_replaced) = self.settings.decode(bytes);
-        if offset == 0 && self.origin.may_be_table && csv::is_separator_hint(bytes) {
+        if offset == 0 && self.origin.may_be_table && csv::is_preamble(bytes) {
             self.header_offset = length as u64;
         } else if offset == self.header_offset && piece == Piece::WHOLE {
             self.read_header(bytes);

@@ -258,7 +258,9 @@ fn find_duplicate(
 ) -> Option<usize> {
     let above = *positions.get(&span_key(inner.ids.0, inner.ids.2)).filter(|above| **above != at)?;
     let outer = calls.get(above).filter(|outer| calling_service(batch, outer) == calling_service(batch, inner))?;
-    if inner.uncounted.is_some() || outer.is_model_call {
+    // A driver may run statements while it connects.
+    let is_run_at_connect = outer.uncounted == Some(CONNECT_CALL) && !inner.facts.statement.is_empty();
+    if inner.uncounted.is_some() || outer.is_model_call || is_run_at_connect {
         return None;
     }
     match nested_duplicate(outer.facts.peer, inner.facts.peer)? {

@@ -30,6 +30,7 @@ use level_field::{LevelField, Surroundings};
 pub use level_pattern::level_pattern;
 use model::Zone;
 use std::borrow::Cow;
+use std::ops::Range;
 
 /// What is known about the plain lines of one writer.
 #[derive(Debug)]
@@ -267,6 +268,11 @@ enum Guess {
 impl TimeGuesser {
     /// Reads a time. `now` decides between the orders of day and month.
     pub fn read(&mut self, text: &str, now: Timestamp) -> Option<ShownTime> {
+        self.find(text, now).map(|(time, _)| time)
+    }
+
+    /// Like [`TimeGuesser::read`], and also returns the bytes that the time takes in the text.
+    pub fn find(&mut self, text: &str, now: Timestamp) -> Option<(ShownTime, Range<usize>)> {
         if let Some(time) = self.read_like_previous(text, now) {
             return Some(time);
         }
@@ -284,14 +290,14 @@ impl TimeGuesser {
         self.doubt.as_ref()
     }
 
-    fn read_like_previous(&self, text: &str, now: Timestamp) -> Option<ShownTime> {
+    fn read_like_previous(&self, text: &str, now: Timestamp) -> Option<(ShownTime, Range<usize>)> {
         match &self.previous {
             Guess::None => None,
             Guess::Clear => {
                 let found = header_time::find(text, now)?;
-                Some(ShownTime { shown: found.shown, has_date: true, zone: found.zone })
+                Some((ShownTime { shown: found.shown, has_date: true, zone: found.zone }, found.bytes.0..found.bytes.1))
             }
-            Guess::Field(field) => field.read(text, now).map(|(time, _)| time),
+            Guess::Field(field) => field.read(text, now),
         }
     }
 }

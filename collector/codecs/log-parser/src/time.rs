@@ -136,8 +136,8 @@ pub fn parse_month(name: &[u8]) -> Option<u8> {
     (1u8..).zip(MONTHS).find(|(_, known)| *known == name).map(|(month, _)| month)
 }
 
-/// The count of whole digits tells the unit, from the year 2001 to 2262.
-pub(crate) fn from_number(text: &str) -> Option<Timestamp> {
+/// Reads a time since 1970. The count of whole digits tells the unit, from the year 2001 to 2262.
+pub fn from_number(text: &str) -> Option<Timestamp> {
     let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
     let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
     let whole_digits = whole.len().checked_add(exponent.parse().ok()?)?;

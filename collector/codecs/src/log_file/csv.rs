@@ -12,14 +12,21 @@ use basics::Timestamp;
 use csv_core::{ReadFieldResult, Reader, ReaderBuilder};
 use log_parser::layout::{Doubt, TimeGuesser};
 use log_parser::time_format::ShownTime;
-use log_parser::{is_level_key, is_time_key, level};
+use log_parser::{is_level_key, is_time_key, level, time};
 use model::{MESSAGE_KEYS, Value, Zone};
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 
 /// Excel writes semicolons where the comma is the decimal mark.
 const DELIMITERS: [u8; 3] = *b"\t;,";
 /// No time is longer.
 const TIME_BYTES_MAX: usize = 64;
+/// A month and a day may each have a column before that of the time of day.
+const DATE_COLUMNS_MAX: usize = 2;
+/// A column without a usual name holds a time only if at most this much stands around it, such as a weekday or a zone.
+const AROUND_TIME_BYTES_MAX: usize = 10;
+/// The columns in which Windows exports the level of an event.
+const WINDOWS_LEVEL_NAMES: [&str; 2] = ["LevelDisplayName", "EntryType"];
 
 /// The header of a file.
 #[derive(Debug)]
@@ -27,8 +34,8 @@ pub(super) struct Table {
     pub(super) delimiter: u8,
     reader: Reader,
     names: Vec<String>,
-    /// The column of the time, once a row has shown it.
-    time_column: Option<usize>,
+    /// The columns of the time, once a row has shown them.
+    time_columns: Option<RangeInclusive<usize>>,
     guesser: TimeGuesser,
     /// Set if no column has a usual name.
     header_doubt: Option<Doubt>,
@@ -65,7 +72,7 @@ impl Table {
             delimiter,
             reader,
             names,
-            time_column: None,
+            time_columns: None,
             guesser: TimeGuesser::default(),
             header_doubt,
             has_rows: false,
@@ -82,7 +89,7 @@ impl Table {
     /// A first row without a time, above rows that have one, is certainly the header.
     pub(super) fn doubts(&self) -> Vec<&Doubt> {
         let mut doubts = Vec::from_iter(self.row_doubts.iter().chain(self.guesser.doubt()));
-        if self.has_rows && self.time_column.is_none() {
+        if self.has_rows && self.time_columns.is_none() {
             doubts.extend(&self.header_doubt);
         }
         doubts
@@ -123,66 +130,89 @@ impl Table {
 
     /// The time in a column with a usual name, or else in the first one that has a date and a time of day.
     fn time(&mut self, values: &[String], settings: &FileSettings, written: Timestamp) -> Option<ShownTime> {
-        if let Some(column) = self.time_column {
-            return time_in(column, values, settings, written, &mut self.guesser);
+        if self.time_columns.is_none() {
+            self.time_columns = self.choose_time_columns(values, settings, written);
         }
-        let is_usual = |name: &str| is_time_key(name) || is_time_key(&name.to_lowercase());
-        let mut columns: Vec<(usize, String)> = self.names.iter().cloned().enumerate().collect();
-        columns.sort_by_key(|(_, name)| !is_usual(name));
-        // A bare number in another column is more likely an id than a time.
-        columns.retain(|(column, name)| is_usual(name) || values.get(*column).is_some_and(|value| value.contains(':')));
-        columns
-            .retain(|(column, _)| time_in(*column, values, settings, written, &mut TimeGuesser::default()).is_some());
-        let (column, chosen) = columns.first().cloned()?;
-        if let Some((_, other)) = columns.get(1)
-            && !is_usual(&chosen)
-        {
-            self.row_doubts.push(Doubt::TimeColumn { chosen, other: other.clone() });
+        let text = joined_values(values, self.time_columns.clone()?)?;
+        time_in(&text, settings, written, &mut self.guesser).map(|(time, _)| time)
+    }
+
+    fn choose_time_columns(
+        &mut self,
+        values: &[String],
+        settings: &FileSettings,
+        written: Timestamp,
+    ) -> Option<RangeInclusive<usize>> {
+        let mut found = Vec::new();
+        for (last, (name, value)) in self.names.iter().zip(values).enumerate() {
+            let is_usual = is_time_key(name) || is_time_key(&name.to_lowercase());
+            // A bare number in another column is more likely an id than a time.
+            if !is_usual && !value.contains(':') {
+                continue;
+            }
+            let mut ranges = (last.saturating_sub(DATE_COLUMNS_MAX)..=last).rev().map(|first| first..=last);
+            let columns = ranges.find(|columns| {
+                let text = joined_values(values, columns.clone()).unwrap_or_default();
+                let time = time_in(&text, settings, written, &mut TimeGuesser::default());
+                // A message may mention a time.
+                time.is_some_and(|(_, length)| is_usual || text.len() - length <= AROUND_TIME_BYTES_MAX)
+            });
+            found.extend(columns.map(|columns| (is_usual, name, columns)));
         }
-        self.time_column = Some(column);
-        time_in(column, values, settings, written, &mut self.guesser)
+        found.sort_by_key(|(is_usual, ..)| !is_usual);
+        if let [(false, chosen, _), (_, other, _), ..] = found[..] {
+            self.row_doubts.push(Doubt::TimeColumn { chosen: chosen.clone(), other: other.clone() });
+        }
+        found.into_iter().next().map(|(.., columns)| columns)
     }
 
     /// Without a column of a usual name, the level is a value such as `ERROR` or `경고`.
     fn severity(&self, values: &[String]) -> Option<u8> {
-        if (0..self.names.len()).any(|column| self.is_named(column, is_level_key)) {
-            return None;
+        let is_level_name = |name: &String| {
+            is_level_key(name) || is_level_key(&name.to_lowercase()) || WINDOWS_LEVEL_NAMES.contains(&&**name)
+        };
+        if let Some(column) = self.names.iter().position(is_level_name) {
+            let value = values.get(column)?;
+            // The reader of lines keeps the text of the level, where it knows both the key and the name.
+            let is_read_later =
+                self.names.get(column).is_some_and(|name| is_level_key(name)) && level::from_text(value).is_some();
+            return if is_read_later { None } else { level::from_field(value) };
         }
         let is_capitalised = |value: &&String| {
             value.len() > 1 && value.bytes().all(|byte| byte.is_ascii_uppercase() || !byte.is_ascii())
         };
         values.iter().filter(is_capitalised).find_map(|value| level::from_text(value))
     }
-
-    fn is_named(&self, column: usize, is_key: fn(&str) -> bool) -> bool {
-        self.names.get(column).is_some_and(|name| is_key(name))
-    }
 }
 
-/// True for a first line such as `sep=;`, which tells Excel the delimiter. The header follows it.
-pub(super) fn is_separator_hint(line: &[u8]) -> bool {
+/// True for a line before the header: `sep=;`, which tells Excel the delimiter, or PowerShell's `#TYPE NAME`.
+pub(super) fn is_preamble(line: &[u8]) -> bool {
     let line = line.strip_prefix("\u{feff}".as_bytes()).unwrap_or(line);
-    matches!(line, [b's', b'e', b'p', b'=', _, b'\n'] | [b's', b'e', b'p', b'=', _, b'\r', b'\n'])
+    let is_type = line.strip_prefix(b"#TYPE ").is_some_and(|name| !name.contains(&b' '));
+    is_type || matches!(line, [b's', b'e', b'p', b'=', _, b'\n'] | [b's', b'e', b'p', b'=', _, b'\r', b'\n'])
 }
 
-/// A time of day takes its date from the column before it.
+/// The values of some columns with spaces between them, unless they are too long for a time.
+fn joined_values(values: &[String], columns: RangeInclusive<usize>) -> Option<String> {
+    let values: Vec<&str> = values.get(columns)?.iter().map(|value| value.trim()).collect();
+    (values.iter().map(|value| value.len()).sum::<usize>() <= TIME_BYTES_MAX).then(|| values.join(" "))
+}
+
+/// The time with a date in a text, and the number of bytes that it takes.
 fn time_in(
-    column: usize,
-    values: &[String],
+    text: &str,
     settings: &FileSettings,
     written: Timestamp,
     guesser: &mut TimeGuesser,
-) -> Option<ShownTime> {
-    let value = values.get(column).map(|value| value.trim()).filter(|value| value.len() <= TIME_BYTES_MAX)?;
-    let is_clock = value.find(':').is_some_and(|colon| colon <= 2);
-    let date = if is_clock { values.get(column.checked_sub(1)?)?.trim() } else { "" };
-    let text = format!("{date} {value}");
-    let text = Some(text.trim_start()).filter(|text| text.len() <= TIME_BYTES_MAX)?;
-    let time = match &settings.time_format {
-        Some(format) => format.read(text, written).map(|(time, _)| time),
-        None => guesser.read(text, written),
+) -> Option<(ShownTime, usize)> {
+    let (time, length) = if let Some(format) = &settings.time_format {
+        format.read(text, written).map(|(time, rest)| (time, text.len() - rest.len()))?
+    } else if let Some(shown) = time::from_number(text) {
+        (ShownTime { shown, has_date: true, zone: Some(Zone::Utc) }, text.len())
+    } else {
+        guesser.find(text, written).map(|(time, bytes)| (time, bytes.len()))?
     };
-    time.filter(|time| time.has_date)
+    time.has_date.then_some((time, length))
 }
 
 /// False if a value begins with a quote, but does not end with the one that closes it.

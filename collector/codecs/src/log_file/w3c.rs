@@ -5,6 +5,7 @@ use crate::limits::{FLATTENED_KEY_BYTES_MAX, TRANSLATED_ATTRIBUTES_MAX};
 use crate::translation::Attributes;
 use basics::Timestamp;
 use log_parser::level;
+use std::time::Duration;
 
 /// The columns that other access logs have too, with their names there.
 const COMMON_NAMES: [(&str, &str); 11] = [
@@ -21,36 +22,52 @@ const COMMON_NAMES: [(&str, &str); 11] = [
     ("cs(Referer)", "referer"),
 ];
 
-/// The names of the columns; none before the first `#Fields:`.
+/// A row is written when its request has ended, so it may be this much older than the row before it.
+const ROW_DELAY_MAX: Duration = Duration::from_secs(3_600);
+const DAY_NANOS: i64 = 86_400 * 1_000_000_000;
+
+/// What the directives so far have said.
 #[derive(Debug, Default)]
-pub(super) struct Columns(Vec<String>);
+pub(super) struct Columns {
+    /// Empty before the first `#Fields:`.
+    names: Vec<String>,
+    /// The time of the latest `#Date:` or row. It gives the day to rows without a date.
+    latest: Option<Timestamp>,
+}
 
 impl Columns {
     /// Reads a row. `None` for any other line, which may name the columns of the following rows.
     pub(super) fn open(&mut self, line: &str) -> Option<Entry> {
         if let Some(names) = line.strip_prefix("#Fields:") {
-            self.0 = names.split_ascii_whitespace().take(TRANSLATED_ATTRIBUTES_MAX).map(attribute_name).collect();
+            self.names = names.split_ascii_whitespace().take(TRANSLATED_ATTRIBUTES_MAX).map(attribute_name).collect();
         }
-        if self.0.is_empty() {
+        let stated = line.strip_prefix("#Date: ").and_then(|time| time.split_once(' '));
+        let stated = stated.and_then(|(date, clock)| utc_time(date, clock));
+        self.latest = stated.or(self.latest);
+        if self.names.is_empty() {
             return None;
         }
-        if let Some(directive) = line.strip_prefix('#') {
-            let time = directive.strip_prefix("Date: ").and_then(|time| time.split_once(' '));
-            let time = time.and_then(|(date, clock)| utc_time(date, clock));
+        if line.starts_with('#') {
             let wrapper = Wrapper::Columns { fields: Vec::new() };
-            return Some(Entry { text: line.to_owned(), time, wrapper, ..Entry::default() });
+            return Some(Entry { text: line.to_owned(), time: stated, wrapper, ..Entry::default() });
         }
         let values = line.split_ascii_whitespace();
-        if values.clone().count() != self.0.len() {
+        if values.clone().count() != self.names.len() {
             return None;
         }
-        let columns = self.0.iter().zip(values);
+        let columns = self.names.iter().zip(values);
         let [date, clock, status] = ["date", "time", "status"]
             .map(|wanted| columns.clone().find(|(name, _)| *name == wanted).map_or("", |(_, value)| value));
         let fields = columns.filter(|(name, value)| *value != "-" && !matches!(name.as_str(), "date" | "time"));
+        let time = if date.is_empty() {
+            self.latest.and_then(|latest| next_time(latest, clock))
+        } else {
+            utc_time(date, clock)
+        };
+        self.latest = time.or(self.latest);
         Some(Entry {
             text: line.to_owned(),
-            time: utc_time(date, clock),
+            time,
             severity: status.parse().ok().map(|status| level::from_status(status, false).lowest().0),
             wrapper: Wrapper::Columns {
                 fields: fields.map(|(name, value)| (name.clone(), value.to_owned())).collect(),
@@ -70,6 +87,13 @@ pub(super) fn write_fields(fields: &[(String, String)], attributes: &mut Attribu
             _ => attributes.text(name, value),
         }
     }
+}
+
+/// The first moment with this time of day, from shortly before `latest` on.
+fn next_time(latest: Timestamp, clock: &str) -> Option<Timestamp> {
+    let earliest = latest.saturating_sub(ROW_DELAY_MAX);
+    let since_midnight = utc_time("1970-01-01", clock)?;
+    earliest.0.checked_add(since_midnight.0.checked_sub(earliest.0)?.rem_euclid(DAY_NANOS)).map(Timestamp)
 }
 
 fn utc_time(date: &str, clock: &str) -> Option<Timestamp> {

@@ -64,6 +64,7 @@ fn scope_spans(span: &SentSpan) -> Json {
         "spanId": format!("{:016x}", span.id),
         "parentSpanId": format!("{:016x}", span.parent),
         "kind": span.kind.number(),
+        "name": span.library,
         "startTimeUnixNano": (RECEIVED.0 as u64 + span.start).to_string(),
         "endTimeUnixNano": (RECEIVED.0 as u64 + span.end).to_string(),
         "status": { "code": if span.is_failed { 2 } else { 0 } },
@@ -308,4 +309,10 @@ fn no_failure_is_lost_to_an_earlier_request() {
     assert_eq!(count_requests([statement("driver", 3, 2, [2, 8]), failed_orm].chunks(1)).failures, 1);
     let other_server = SentSpan { is_failed: true, ..http_span(4, 3, "http://own.test/v1/chat/completions") };
     assert_eq!(count_requests([model_span(2, ROOT, 0, 10), other_server].chunks(1)).failures, 1);
+}
+
+#[test]
+fn a_statement_within_a_connect_is_a_call_in_any_batch() {
+    let spans = [statement("driver", 3, 2, [2, 8]), statement("connect", 2, ROOT, [1, 9])];
+    assert_eq!([count(&spans).calls, count_requests(spans.chunks(1)).calls], [1, 1]);
 }

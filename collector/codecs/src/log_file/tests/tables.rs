@@ -89,3 +89,43 @@ fn a_pipe_is_a_table_only_with_a_usual_header() {
         assert_eq!(read("", &format!("{first}\nready, set\n"), 7).len(), 2, "{first}");
     }
 }
+
+/// The time and the level of each record of a file.
+fn starts(name: &str, text: &str) -> Vec<String> {
+    let records = read(name, text, text.len());
+    records.iter().map(|record| record.split('{').next().unwrap().trim_end().to_owned()).collect()
+}
+
+#[test]
+fn a_time_may_have_several_columns_and_none_is_taken_from_a_message() {
+    for (header, first, second) in [
+        ("Id,Month,Day,Time", "1,Jan,15,16:59:00", "2,Jan,15,16:59:01"),
+        ("Id,Date,Time,Pid", "1,270115,165900,148", "2,270115,165901,148"),
+        ("Id,Timestamp", "1,1799999940", "2,1799999941"),
+    ] {
+        let text = format!("{header},Text\n{first},up\n{second},\"a.c,v 1.32 2002/03/24 13:02:28 kim Exp\"\n");
+        assert_eq!(starts("/a.csv", &text), ["07:59:00Z", "07:59:01Z"], "{header}");
+    }
+    assert_eq!(starts("/a.csv", "Id,Text\n1,\"[7] 2026-03-24 13:02:28 was the last time\"\n2,up\n"), ["", ""]);
+    assert_eq!(starts("/a.csv", "Id,Timestamp\n1,1131567043\n"), ["2005-11-09T20:10:43Z"]);
+}
+
+#[test]
+fn a_column_of_levels_may_have_letters_or_the_name_that_windows_gives_it() {
+    assert_eq!(starts("/a.csv", "Level,Text\nW,slow\nE,down\n"), ["warn", "error"]);
+    let export =
+        "#TYPE System.Diagnostics.EventLogRecord\r\n\"LevelDisplayName\",\"Message\"\r\n\"Error\",\"down\"\r\n";
+    assert_eq!(starts("/a.csv", export), ["error"]);
+}
+
+#[test]
+fn rows_of_w3c_without_a_date_have_that_of_their_directive() {
+    let text = "#Date: 2000-10-09 23:59:00\n#Fields: time c-ip\n23:59:30 127.0.0.1\n00:00:10 127.0.0.1\n";
+    assert_eq!(starts("/a.log", text)[2..], ["2000-10-09T23:59:30Z", "2000-10-10T00:00:10Z"]);
+}
+
+#[test]
+fn an_access_log_has_its_time_after_any_fields() {
+    let line = "localhost:443 127.0.0.1 1j0vhgd kim [26/Jul/2023:00:01:26 -0700] \"GET / HTTP/1.1\" 200 5\n";
+    assert_eq!(starts("/a.log", line), ["2023-07-26T07:01:26Z info"]);
+}
