@@ -244,6 +244,11 @@ impl LogFile {
         }
     }
 
+    /// Only such a file may have a line before its header. In a pipe, that line may be a record.
+    fn is_named_as_table(&self) -> bool {
+        self.origin.may_be_table && !self.origin.path().is_empty() && self.settings.record_start.is_none()
+    }
+
     fn header_table(&self, line: &[u8]) -> Option<csv::Table> {
         let may_be_table = self.origin.may_be_table && self.settings.record_start.is_none() && !self.framing.is_array();
         if !may_be_table {
@@ -474,7 +479,7 @@ impl LogFile {
         let written = self.modified.unwrap_or(out.now());
         let bytes = buffer.get(..length).unwrap_or_default();
         let (line, mut has_replaced) = self.settings.decode(bytes);
-        if offset == 0 && self.origin.may_be_table && csv::is_preamble(bytes) {
+        if offset == 0 && self.is_named_as_table() && csv::is_preamble(bytes) {
             self.header_offset = length as u64;
         } else if offset == self.header_offset && piece == Piece::WHOLE {
             self.read_header(bytes);

@@ -85,7 +85,7 @@ fn each_guess_about_a_table_is_named() {
 fn a_pipe_is_a_table_only_with_a_usual_header() {
     let rows = read("", "time,level,message\n2027-01-15 16:59:00,ERROR,no card\n", 7);
     assert_eq!(rows, [r#"07:59:00Z error {stdin} {"time":"2027-01-15 16:59:00","level":"ERROR","message":"no card"}"#]);
-    for first in ["starting, please wait", "Loading config, level, message"] {
+    for first in ["starting, please wait", "Loading config, level, message", "#TYPE order", "sep=;"] {
         assert_eq!(read("", &format!("{first}\nready, set\n"), 7).len(), 2, "{first}");
     }
 }

@@ -3,7 +3,7 @@
 //! Always true:
 //! - a stage that changes nothing leaves the body as it came, and the records decoded if it has decoded them;
 //! - a stage that changes something [replaces](StagedRequest::replace) the message, which the entry then holds;
-//! - the records that the store gets are those of the entry's message.
+//! - the records that the store gets are those of the entry's message, with the entry's repeated calls marked.
 //!
 //! Start at [`Ingest::prepare`].
 
