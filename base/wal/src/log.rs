@@ -227,12 +227,29 @@ pub struct Wal {
     pub(crate) shared: Arc<SharedLog>,
 }
 
+/// Whether an entry belongs to the one before it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Arrival {
+    Alone,
+    Companion,
+}
+
 impl Wal {
     /// Takes an entry. Never blocks.
     ///
     /// On an error the entry is not written and `done` is dropped uncalled. Otherwise `done` is called exactly once, on
     /// the writer's thread and in the order of positions: after the sync that covers the entry, or after its failure.
     pub fn append(&self, entry: NewEntry, done: Completion) -> Result<(), WalError> {
+        self.take(entry, done, Arrival::Alone)
+    }
+
+    /// Like [`Wal::append`], for an entry that belongs to one that was just taken. It is never refused as busy: together
+    /// the two may exceed the limit at every attempt.
+    pub fn append_companion(&self, entry: NewEntry, done: Completion) -> Result<(), WalError> {
+        self.take(entry, done, Arrival::Companion)
+    }
+
+    fn take(&self, entry: NewEntry, done: Completion, arrival: Arrival) -> Result<(), WalError> {
         let bytes: u64 = entry.slices.iter().map(|slice| slice.len() as u64).sum();
         let too_large = || WalError::EntryTooLarge { bytes, limit_bytes: ENTRY_BYTES_MAX };
         let body_bytes = u32::try_from(bytes).map_err(|_| too_large())?;
@@ -243,7 +260,11 @@ impl Wal {
         let body_crc = entry.slices.iter().fold(0, |crc, slice| crc32c_append(crc, slice));
         let queued = QueuedEntry { entry, body_bytes, body_crc, done };
         let mut state = self.shared.lock();
-        self.refusal(&state, queued.cost()).map_or(Ok(()), Err)?;
+        match self.refusal(&state, queued.cost()) {
+            Some(WalError::Busy { .. }) if arrival == Arrival::Companion => {}
+            Some(refusal) => return Err(refusal),
+            None => {}
+        }
         state.pending_bytes += queued.cost();
         state.pending.push(queued);
         let must_wake = state.writer_wants.is_some_and(|wanted| state.has_gathered(wanted));
