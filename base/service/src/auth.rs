@@ -208,6 +208,8 @@ impl Auth {
 
 /// The local caller: tenant `default`, or our own tenant for reading.
 fn local(named: Option<&TenantName>, connection: &ConnectionInfo) -> Result<Caller, Refusal> {
+    // Loki calls its only tenant `fake`, and some of its clients, such as APISIX, always name one.
+    let named = named.filter(|tenant| tenant.as_str() != "fake");
     let allowed = Tenants::Listed(vec![TenantName::default_tenant(), TenantName::self_tenant()]);
     let tenant = allowed.choose(named).ok_or(Refusal::Tenant)?;
     Ok(Caller { tenant, ..Caller::local(connection.peer) })

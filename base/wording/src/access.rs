@@ -14,7 +14,7 @@ catalogue! {
     }
 
     tenant_refused() {
-        en: "no access to the tenant in X-Scope-OrgID; use a token for that tenant, or remove the header",
-        ko: "X-Scope-OrgID의 테넌트에 접근할 수 없습니다. 그 테넌트의 토큰을 쓰거나 헤더를 빼세요",
+        en: "no access to the tenant in X-Scope-OrgID; use a token for that tenant, or name your own, which is default without tokens",
+        ko: "X-Scope-OrgID의 테넌트에 접근할 수 없습니다. 그 테넌트의 토큰을 쓰거나 자신의 테넌트를 지정하세요. 토큰이 없으면 default입니다",
     }
 }

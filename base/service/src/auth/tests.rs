@@ -179,6 +179,7 @@ fn without_credentials_everybody_on_loopback_is_the_local_caller() {
         "to look at our own records"
     );
     assert_eq!(who(&auth, &[("x-scope-orgid", "acme")], None), "tenant");
+    assert_eq!(who(&auth, &[("x-scope-orgid", "fake")], None), format!("anonymous@default {all}"));
     assert_eq!(who(&auth, &[(SCOPES_HEADER, "query,cache")], None), "anonymous@default query,cache");
     assert_eq!(who(&auth, &[("authorization", "Bearer of-another-server")], None), format!("anonymous@default {all}"));
 }
