@@ -11,7 +11,7 @@ use basics::{Disk, ErrorClass, GIB, MemoryBudget, Timestamp, error_chain};
 use clickhouse_store::{ClickHouseStore, Client, Documents, Heartbeat};
 use clickhouse_writer::{
     Descriptions, MetricSources, MoveProgress, Mover, Presence, SampleWriter, Writer, WriterError, WriterResources,
-    apply_series_deletes, build_rollups, has_written, is_moving, start_call_pairing,
+    apply_series_deletes, build_rollups, has_written, is_moving, start_call_pairing, watch_traced_services,
 };
 use metric_store::{MetricStore, MetricStoreSettings};
 use model::CollectorId;
@@ -34,6 +34,7 @@ pub(crate) struct InClickHouse {
     writers: Option<(Vec<Writer>, SampleWriter)>,
     descriptions: Descriptions,
     sources: MetricSources,
+    spans: Arc<RecordStore>,
     rollup_threshold: u64,
     tasks: Tasks,
     shutdown: Shutdown,
@@ -123,6 +124,7 @@ impl InClickHouse {
             writers,
             descriptions,
             sources,
+            spans: components.spans.store.clone(),
             rollup_threshold: config.rollup_threshold,
             tasks,
             shutdown,
@@ -160,6 +162,8 @@ impl InClickHouse {
             build_rollups(self.presence.clone(), self.rollup_threshold, self.shutdown.clone()),
         );
         start_call_pairing(&self.tasks, &self.presence, &self.sources, &self.shutdown);
+        let traced = watch_traced_services(self.presence.ingest.clone(), self.spans.clone(), self.shutdown.clone());
+        self.tasks.spawn("clickhouse traced services", traced);
         self.tasks.spawn("clickhouse presence", self.presence.clone().run(self.shutdown.clone()));
     }
 

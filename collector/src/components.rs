@@ -236,6 +236,7 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
     let admission = Ingest::new(Signal::Logs, log.clone(), ledger, tenants.clone(), ingestion, settings.ingest.clone());
     let (logs, logs_plan) = open_signal(id, Signal::Logs, &settings, &disk, &budget, &admission, &retention)?;
     let (spans, spans_plan) = open_signal(id, Signal::Spans, &settings, &disk, &budget, &admission, &retention)?;
+    logs.ingest.derive_spans_into(spans.ingest.clone());
     let metrics_settings = MetricsSettings {
         data_dir: &settings.data_dir,
         fleet: settings.metrics.clone(),

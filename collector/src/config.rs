@@ -7,6 +7,7 @@ mod clickhouse;
 mod dashboards;
 mod exceptions;
 mod forward;
+mod gateways;
 mod mask;
 mod quotas;
 mod retention;
@@ -23,6 +24,7 @@ pub use dashboards::DashboardsConfig;
 pub use exceptions::ExceptionsConfig;
 pub(crate) use forward::ForwardSettings;
 pub use forward::{ForwardConfig, ForwardSignal};
+pub use gateways::GatewaysConfig;
 pub use mask::{InvalidMaskRule, MaskConfig, MaskExceptionsConfig, MaskPreset, MaskRuleConfig};
 pub use quotas::{QuotaConfig, QuotasConfig};
 pub use retention::{RetentionLevel, RetentionRuleConfig, TenantRetentionConfig};
@@ -94,6 +96,8 @@ pub struct CollectorConfig {
     pub query: QueryConfig,
     /// How exceptions are grouped.
     pub exceptions: ExceptionsConfig,
+    /// How the requests of API gateways are read.
+    pub gateways: GatewaysConfig,
     /// Dashboards that are provisioned from files.
     pub dashboards: DashboardsConfig,
     /// Recording and alerting rules, and where alerts are sent.
@@ -336,6 +340,7 @@ impl CollectorConfig {
             check.refuse(&["collector.wal.segment_size"], message, "a multiple of 4KiB, such as 16MiB");
         }
         self.exceptions.check(check);
+        self.gateways.check(check);
         self.dashboards.check(check);
         let lists = [
             ("resource_labels", &self.metrics.resource_labels),
@@ -414,6 +419,7 @@ impl CollectorConfig {
                 quotas: self.quotas.settings(),
                 rules: Arc::new(rules),
                 mask: self.mask.settings()?.map(Arc::new),
+                client_header: self.gateways.client_header.as_deref().map(Box::from),
                 ..IngestSettings::default()
             },
             api: self.query.settings(budget_bytes, std::thread::available_parallelism().map_or(1, usize::from)),

@@ -38,10 +38,10 @@ pub use clickhouse_writer::{MoveProgress, has_written as uses_clickhouse};
 pub use components::{check_alerting_files, check_data, rebuild_indexes, sql_views};
 pub use config::{
     BridgeConfig, BridgesConfig, BucketConfig, ChatConfig, ClickHouseConfig, CollectorConfig, DashboardsConfig,
-    ExceptionsConfig, ForwardConfig, ForwardSignal, HttpConfig, InvalidMaskRule, LocalBridges, MaskConfig,
-    MaskExceptionsConfig, MaskPreset, MaskRuleConfig, MetricsConfig, OtlpConfig, OtlpGrpcConfig, OtlpHttpConfig,
-    QueryConfig, QuotaConfig, QuotasConfig, RetentionLevel, RetentionRuleConfig, RulesConfig, ScrapeConfig, SloConfig,
-    StorageConfig, SyslogConfig, SyslogProtocol, TenantRetentionConfig, WalConfig,
+    ExceptionsConfig, ForwardConfig, ForwardSignal, GatewaysConfig, HttpConfig, InvalidMaskRule, LocalBridges,
+    MaskConfig, MaskExceptionsConfig, MaskPreset, MaskRuleConfig, MetricsConfig, OtlpConfig, OtlpGrpcConfig,
+    OtlpHttpConfig, QueryConfig, QuotaConfig, QuotasConfig, RetentionLevel, RetentionRuleConfig, RulesConfig,
+    ScrapeConfig, SloConfig, StorageConfig, SyslogConfig, SyslogProtocol, TenantRetentionConfig, WalConfig,
 };
 pub use dashboard_api::{
     AppliedDashboard, ApplyOutcome, Dashboard, DashboardExport, DashboardList, DashboardSummary, ShownDashboard,

@@ -22,6 +22,7 @@ pub mod deflate;
 pub mod elasticsearch;
 mod error;
 pub mod exposition;
+pub mod gateways;
 mod histogram;
 pub mod inflate;
 pub mod log_file;

@@ -168,3 +168,34 @@ pub const RECENT_CALLS_MAX: usize = 20_000;
 pub const RECENT_SIBLINGS_MAX: usize = 512;
 /// How much of a statement is compared across requests.
 pub const RECENT_STATEMENT_BYTES: usize = 128;
+
+/// A gateway's access log counts again once it has sent no span for this long. Few of its requests may be sampled.
+pub const GATEWAY_SPANS_LAPSE: Duration = Duration::from_secs(15 * 60);
+/// A span and the line of one request differ in their ends by less than this.
+pub const GATEWAY_CLOCK_SLACK: Duration = Duration::from_millis(20);
+/// A fallback that took this long has waited for its upstream: it is the default time limit of Resilience4j.
+pub const FALLBACK_WAIT_MIN: Duration = Duration::from_secs(1);
+/// Most gateways that are remembered. The one that has been silent longest is forgotten first.
+pub const GATEWAYS_MAX: usize = 256;
+/// Most services whose latest span is remembered. At the limit, all are forgotten until their next spans.
+pub const TRACED_SERVICES_MAX: usize = 50_000;
+/// Most environments, clusters and namespaces of one service that are told apart. The oldest is forgotten first.
+pub const PLACES_MAX: usize = 64;
+/// A rate limiter lets a request through at least this often.
+pub const LIMITER_GAP_MAX: Duration = Duration::from_secs(3);
+/// Most named routes of a gateway, and most segments in its templates of paths. Further ones are grouped.
+pub const ROUTES_MAX: usize = 2_000;
+/// The same for all gateways together, at about 250 bytes each, beside the memory budget.
+pub const ALL_ROUTES_MAX: usize = 50_000;
+/// A gateway has room for this many of each, whatever the others have taken.
+pub const ROUTES_MIN: usize = 200;
+/// Most different first segments of paths after a prefix such as `/api/v1`.
+pub const FIRST_SEGMENTS_MAX: u16 = 1_000;
+/// Most different segments after any later one. They may be names of users or products.
+pub const LATER_SEGMENTS_MAX: u16 = 24;
+/// A template ends with `/**` after this many segments.
+pub const TEMPLATE_SEGMENTS_MAX: usize = 6;
+/// A route, an upstream, a client and a path are cut to this length.
+pub const GATEWAY_TEXT_BYTES_MAX: usize = 200;
+/// Most spans of gateways that wait for their request in a later export, in each of two generations.
+pub const GATEWAY_ORPHANS_MAX: usize = 10_000;

@@ -7,7 +7,28 @@ use model::{AddedAttribute, AddedAttributes, AttributeRows, DecodedRecords, Text
 pub(crate) struct NewAttribute<'t> {
     pub(crate) row: usize,
     pub(crate) key: NewKey,
-    pub(crate) text: &'t str,
+    pub(crate) value: NewValue<'t>,
+}
+
+/// The value of a new attribute.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum NewValue<'t> {
+    Text(&'t str),
+    Int(i64),
+}
+
+impl<'t> NewAttribute<'t> {
+    /// An attribute whose value is a string.
+    pub(crate) fn text(row: usize, key: NewKey, text: &'t str) -> NewAttribute<'t> {
+        NewAttribute { row, key, value: NewValue::Text(text) }
+    }
+
+    fn text_bytes(&self) -> usize {
+        match self.value {
+            NewValue::Text(text) => text.len(),
+            NewValue::Int(_) => 0,
+        }
+    }
 }
 
 /// The key of a new attribute, which also decides its place.
@@ -26,7 +47,7 @@ pub(crate) fn insert(batch: &mut DecodedRecords, new: &[NewAttribute<'_>]) {
     }
     let mut sent = std::mem::take(&mut batch.attributes);
     let entries = sent.key.len() + new.len();
-    let text_bytes = sent.text.as_parts().0.len() + new.iter().map(|attribute| attribute.text.len()).sum::<usize>();
+    let text_bytes = sent.text.as_parts().0.len() + new.iter().map(NewAttribute::text_bytes).sum::<usize>();
     let rows = &mut batch.attributes;
     *rows = AttributeRows {
         keys: std::mem::take(&mut sent.keys),
@@ -49,7 +70,10 @@ pub(crate) fn insert(batch: &mut DecodedRecords, new: &[NewAttribute<'_>]) {
                 new.next_if(|attribute| attribute.row == row && (are_fields || matches!(attribute.key, NewKey::Own(_))))
             {
                 let key = field_number(attribute.key, &mut rows.keys, &mut numbers);
-                push(rows, key, ValueKind::Str, 0, attribute.text);
+                match attribute.value {
+                    NewValue::Text(text) => push(rows, key, ValueKind::Str, 0, text),
+                    NewValue::Int(number) => push(rows, key, ValueKind::Int, number.cast_unsigned(), ""),
+                }
                 if let NewKey::Field(field) = attribute.key {
                     *added = AddedAttributes(*added).with(field).0;
                 }

@@ -16,6 +16,8 @@ mod envoy;
 mod linkerd;
 mod tags;
 
+pub(crate) use envoy::is_gateway_name;
+
 use crate::limits::PROXY_NAME_BYTES_MAX;
 use crate::new_attributes::{self, NewAttribute, NewKey};
 use log_parser::pod_name::workload_of_pod;
@@ -103,7 +105,7 @@ pub(crate) fn recognise(signal: Signal, batch: &mut DecodedRecords) {
     move_records(batch, &owners, &verdicts);
     let refused = verdicts.iter().enumerate().filter_map(|(row, verdict)| Some((row, verdict.refusal?.name())));
     let refusals: Vec<_> =
-        refused.map(|(row, text)| NewAttribute { row, key: NewKey::Own(PROXY_REFUSAL_KEY), text }).collect();
+        refused.map(|(row, text)| NewAttribute::text(row, NewKey::Own(PROXY_REFUSAL_KEY), text)).collect();
     new_attributes::insert(batch, &refusals);
 }
 
@@ -122,7 +124,7 @@ fn evaluate_logs(batch: &DecodedRecords) -> Verdicts {
         .iter()
         .map(|stream| {
             let owner = envoy::owner_of_access_log(stream).or_else(|| owner_of_container(stream))?;
-            if has_final_role(stream) { None } else { Some(owner) }
+            if stream.is_of_sidecar() { None } else { Some(owner) }
         })
         .collect();
     let spans = Spans::from_batch(batch);
@@ -150,11 +152,6 @@ fn owner_of_container(stream: &Stream) -> Option<Owner> {
         .or_else(|| stream_workload(stream))
         .unwrap_or_default();
     Some(Owner { is_gateway: envoy::is_istio_gateway_name(&name), name, namespace: String::new() })
-}
-
-/// True when the sender has set the role itself, which then applies to all records of the stream.
-fn has_final_role(stream: &Stream) -> bool {
-    matches!(stream.proxy(), Some(ProxyRole::Inbound | ProxyRole::Outbound))
 }
 
 /// What is known about the sender of a stream of spans.
@@ -209,7 +206,7 @@ fn stream_index(batch: &DecodedRecords, row: usize) -> usize {
 }
 
 fn stream_sender(stream: &Stream) -> Option<Sender<'_>> {
-    if has_final_role(stream) {
+    if stream.is_of_sidecar() {
         return None;
     }
     Some(linkerd::Sender::new(stream).map_or_else(|| Sender::Envoy(envoy::Sender::new(stream)), Sender::Linkerd))

@@ -1,7 +1,8 @@
-//! Gives spans the earlier names of attributes that the conventions have renamed, beside the names that were sent.
+//! Gives spans the names under which stores read their attributes, beside the names that were sent.
 
-use crate::new_attributes::{self, NewAttribute, NewKey};
-use model::{DecodedRecords, ValueKind, conventions};
+use crate::new_attributes::{self, NewAttribute, NewKey, NewValue};
+use model::conventions::{self, HTTP_STATUS, MICROMETER_OUTCOME, MICROMETER_STATUS};
+use model::{DecodedRecords, ValueKind};
 
 /// Copies each renamed attribute that is a string, unless its span has the earlier name too.
 pub(crate) fn add_earlier(batch: &mut DecodedRecords) {
@@ -24,6 +25,27 @@ pub(crate) fn add_earlier(batch: &mut DecodedRecords) {
             copies.push((row, earlier, Box::<str>::from(rows.text.get(entry))));
         }
     }
-    let new = copies.iter().map(|(row, key, text)| NewAttribute { row: *row, key: NewKey::Own(key), text });
+    let new = copies.iter().map(|(row, key, text)| NewAttribute::text(*row, NewKey::Own(key), text));
     new_attributes::insert(batch, &new.collect::<Vec<_>>());
+}
+
+/// Copies Micrometer's `status`, which no search can name: that word means the status of the span.
+pub(crate) fn add_http_status(batch: &mut DecodedRecords) {
+    let rows = &batch.attributes;
+    if !rows.keys.iter().any(|key| **key == *MICROMETER_OUTCOME) {
+        return;
+    }
+    let key_at = |entry: usize| rows.keys.get(*rows.key.get(entry)? as usize).map(|key| &**key);
+    let mut copies = Vec::new();
+    for row in 0..batch.len() {
+        let find = |key: &str| rows.entries(row).find(|entry| key_at(*entry) == Some(key));
+        let status = find(MICROMETER_STATUS).and_then(|entry| rows.text.get(entry).parse().ok());
+        if let Some(status @ 100..600) = status
+            && find(MICROMETER_OUTCOME).is_some()
+            && HTTP_STATUS.into_iter().all(|key| find(key).is_none())
+        {
+            copies.push(NewAttribute { row, key: NewKey::Own(HTTP_STATUS[0]), value: NewValue::Int(status) });
+        }
+    }
+    new_attributes::insert(batch, &copies);
 }

@@ -21,7 +21,7 @@ use crate::new_attributes::{self, NewAttribute, NewKey};
 use basics::TextHash;
 use model::{
     AddedAttribute, AddedAttributes, CONNECT_CALL, DUPLICATE_CALL, DecodedRecords, ModelCallReader, Peer, PeerKind,
-    SENT_KIND_KEY, SpanKind, SpanStatus, ValueKind, conventions,
+    SENT_KIND_KEY, SpanKind, SpanStatus, Stream, ValueKind, conventions,
 };
 use std::collections::HashMap;
 
@@ -34,6 +34,9 @@ const GRPC_SERVER_ERRORS: [(u64, &str); 6] = [
     (14, "UNAVAILABLE"),
     (15, "DATA_LOSS"),
 ];
+
+/// OpenTelemetry's `error.type` for a request that has ended without a status or an exception. Netty's may have been answered.
+const UNKNOWN_ERROR_TYPE: &str = "_OTHER";
 
 /// Most statements outside spans that are compared with a later one, because they are still running when it begins.
 const RUNNING_ROOTS_MAX: usize = 64;
@@ -55,7 +58,7 @@ enum Meaning {
 fn key_meaning(key: &str) -> Option<Meaning> {
     Some(match key {
         _ if conventions::HTTP_STATUS.contains(&key) => Meaning::HttpStatus,
-        "outcome" => Meaning::HttpOutcome,
+        conventions::MICROMETER_OUTCOME => Meaning::HttpOutcome,
         _ if conventions::GRPC_STATUS.contains(&key) => Meaning::GrpcStatus,
         "error.type" => Meaning::ErrorType,
         "error" => Meaning::ErrorFlag,
@@ -70,6 +73,8 @@ struct Facts<'a> {
     /// Whether the status code of its protocol is an error of the server; `None` if no code decides.
     is_server_error: Option<bool>,
     has_error_attribute: bool,
+    /// Its error attribute may only mean that the client has closed the connection.
+    may_be_closed: bool,
     statement: &'a str,
     peer: Option<PeerKind>,
 }
@@ -100,13 +105,13 @@ pub(crate) fn mark(batch: &mut DecodedRecords) {
     }
     let mut marks = Vec::with_capacity(sent_as_internal.len() + failures.len() + uncounted.len());
     for row in sent_as_internal {
-        marks.push(NewAttribute { row, key: NewKey::Own(SENT_KIND_KEY), text: SpanKind::Internal.name() });
+        marks.push(NewAttribute::text(row, NewKey::Own(SENT_KIND_KEY), SpanKind::Internal.name()));
     }
     for (row, text) in failures {
-        marks.push(NewAttribute { row, key: NewKey::Field(AddedAttribute::Failure), text });
+        marks.push(NewAttribute::text(row, NewKey::Field(AddedAttribute::Failure), text));
     }
     for (row, text) in uncounted {
-        marks.push(NewAttribute { row, key: NewKey::Field(AddedAttribute::Uncounted), text });
+        marks.push(NewAttribute::text(row, NewKey::Field(AddedAttribute::Uncounted), text));
     }
     marks.sort_by_key(|mark| mark.row);
     new_attributes::insert(batch, &marks);
@@ -132,6 +137,7 @@ fn evaluate(batch: &DecodedRecords) -> (MarkedRows, MarkedRows) {
 fn read_spans<'a>(batch: &'a DecodedRecords, models: Option<&ModelCallReader<'_>>) -> (MarkedRows, Vec<Call<'a>>) {
     let meanings: Vec<Option<Meaning>> = batch.attributes.keys.iter().map(|key| key_meaning(key)).collect();
     let is_proxy: Vec<bool> = batch.streams.iter().map(|stream| stream.proxy().is_some()).collect();
+    let is_sidecar: Vec<bool> = batch.streams.iter().map(Stream::is_of_sidecar).collect();
     let mut failures = Vec::new();
     let mut calls = Vec::new();
     let spans = &batch.spans;
@@ -144,7 +150,11 @@ fn read_spans<'a>(batch: &'a DecodedRecords, models: Option<&ModelCallReader<'_>
         if kind == SpanKind::Internal && *parent != [0; 8] {
             continue;
         }
-        let facts = read_facts(batch, &meanings, row);
+        let mut facts = read_facts(batch, &meanings, row);
+        // A sidecar's connection is closed by a caller that has timed out, which is a failure.
+        if facts.may_be_closed && kind == SpanKind::Server && is_sidecar.get(*stream as usize) == Some(&false) {
+            facts.has_error_attribute = false;
+        }
         let failure = if *status == SpanStatus::Unset.number() { find_failure(batch, row, &facts) } else { None };
         failures.extend(failure.map(|reason| (row, reason)));
         if kind.is_call() && is_proxy.get(*stream as usize) == Some(&false) {
@@ -181,6 +191,8 @@ fn read_facts<'a>(batch: &'a DecodedRecords, meanings: &[Option<Meaning>], row: 
         };
         match *meaning {
             Meaning::HttpStatus => {
+                // Envoy has this status, and `error=true`, if it has sent no response.
+                facts.may_be_closed |= number() == Some(0);
                 let status = number().filter(|status| (100..600).contains(status));
                 // gRPC reports its errors within a response of 200.
                 facts.is_server_error = facts.is_server_error.max(status.map(|status| status >= 500));
@@ -193,7 +205,10 @@ fn read_facts<'a>(batch: &'a DecodedRecords, meanings: &[Option<Meaning>], row: 
                 let is_error = GRPC_SERVER_ERRORS.iter().any(|(code, name)| number() == Some(*code) || text == *name);
                 facts.is_server_error = facts.is_server_error.max(Some(is_error));
             }
-            Meaning::ErrorType => facts.has_error_attribute |= !text.is_empty(),
+            Meaning::ErrorType => {
+                facts.has_error_attribute |= !text.is_empty();
+                facts.may_be_closed |= text == UNKNOWN_ERROR_TYPE;
+            }
             Meaning::ErrorFlag => {
                 let is_true = rows.kind.get(entry) == Some(&ValueKind::Bool) && number() == Some(1);
                 facts.has_error_attribute |= is_true || text == "true";

@@ -3,6 +3,8 @@
 //! Each list has the current name of OpenTelemetry first. The web UI reads these lists from `conventions.json`, which a test of the
 //! crate `ui` compares with them.
 
+pub mod gateways;
+
 use crate::peer::{self, PEER_KEYS};
 
 /// The pod of a sender. Alloy and Promtail send a label to the Loki API.
@@ -16,6 +18,10 @@ pub const INSTANCE: [&str; 3] = [POD[0], "service.instance.id", "host.name"];
 
 /// The status of an HTTP response in a span.
 pub const HTTP_STATUS: [&str; 2] = ["http.response.status_code", "http.status_code"];
+/// Micrometer's attribute for that status. It is one only beside [`MICROMETER_OUTCOME`].
+pub const MICROMETER_STATUS: &str = "status";
+/// Micrometer's class of that status, such as `CLIENT_ERROR`.
+pub const MICROMETER_OUTCOME: &str = "outcome";
 /// The status of a gRPC response in a span.
 pub const GRPC_STATUS: [&str; 2] = ["rpc.response.status_code", "rpc.grpc.status_code"];
 
@@ -25,11 +31,6 @@ pub const CALLED_SERVER: [&str; 4] = peer_keys(peer::SERVER);
 pub const CALLED_DESTINATION: [&str; 3] = peer_keys(peer::DESTINATION);
 /// The provider of the language model that a span calls.
 pub const CALLED_PROVIDER: [&str; 4] = peer_keys(peer::MODEL_PROVIDER);
-
-/// The status in an access log: that of OpenTelemetry, nginx, Envoy and Traefik.
-pub const ACCESS_STATUS: [&str; 4] = [HTTP_STATUS[0], "status", "response_code", "DownstreamStatus"];
-/// The path in an access log.
-pub const ACCESS_PATH: [&str; 6] = ["url.path", "path", "request_uri", "uri", "request", "RequestPath"];
 
 /// The id of a log record. Records with equal ids and equal contents are copies of each other.
 pub const RECORD_ID_KEY: &str = "log.record.uid";

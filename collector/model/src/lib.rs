@@ -14,6 +14,7 @@ mod decoded_records;
 mod derived_field;
 mod environment;
 mod filter;
+pub mod gateway;
 mod histogram;
 mod ids;
 mod interruptible_regex;
@@ -65,7 +66,7 @@ pub use message::{EXCEPTION_KEYS, LineSyntax, MESSAGE_KEYS, WRAPPERS_MAX, messag
 pub use model_call::{ModelCall, ModelCallReader, SENT_KIND_KEY, TOKEN_TYPES};
 pub use peer::{PEER_KEYS, Peer, PeerKind};
 pub use pipe::{ChosenField, GroupColumn, ParseSyntax, Pipe, SortKey, StatColumn, StatFunction, StatGroup};
-pub use proxy::{PROXY_KEYS, PROXY_REFUSAL_KEY, PROXY_ROLE_KEY, ProxyFacts, ProxyRefusal, ProxyRole};
+pub use proxy::{PROXY_KEYS, PROXY_REFUSAL_KEY, PROXY_ROLE_KEY, ProxyFacts, ProxyRefusal, ProxyRole, host_of_cluster};
 pub use quoted::find_closing_quote;
 pub use record::{Record, RecordPosition};
 pub use regex_cost::regex_cost;
@@ -81,8 +82,8 @@ pub use service::{
 pub use severity::{Level, Severity};
 pub use signal::Signal;
 pub use span::{
-    AddedAttribute, AddedAttributes, CONNECT_CALL, DUPLICATE_CALL, SAMPLE_RATE_KEY, SAMPLING_WEIGHT_MAX, Span,
-    SpanKind, SpanStatus, sampling_weight,
+    AddedAttribute, AddedAttributes, CONNECT_CALL, DUPLICATE_CALL, LOGGED_REQUEST, SAMPLE_RATE_KEY,
+    SAMPLING_WEIGHT_MAX, Span, SpanKind, SpanStatus, sampling_weight,
 };
 pub use stream::{Attributes, EntityRef, Stream};
 pub use telemetry::Telemetry;

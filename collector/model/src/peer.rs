@@ -26,7 +26,7 @@ pub enum PeerKind {
 }
 
 /// The attributes that are read. Their index in this list is their number.
-pub const PEER_KEYS: [&str; 22] = [
+pub const PEER_KEYS: [&str; 23] = [
     "db.system.name",
     "db.system",
     "db.namespace",
@@ -49,18 +49,19 @@ pub const PEER_KEYS: [&str; 22] = [
     "gen_ai.system",
     "llm.provider",
     "llm.system",
+    "spring.cloud.gateway.route.uri",
 ];
 const DATABASE: [usize; 2] = [0, 1];
 const DATABASE_NAME: [usize; 2] = [2, 3];
 const MESSAGING: [usize; 1] = [4];
 pub(crate) const DESTINATION: [usize; 3] = [5, 6, 13];
 pub(crate) const SERVER: [usize; 4] = [7, 8, 9, 10];
-const URL: [usize; 2] = [11, 12];
+const URL: [usize; 3] = [22, 11, 12];
 const RPC_SERVICE: usize = 14;
 const PORT: [usize; 2] = [15, 16];
 const ROUTING_KEY: usize = 17;
 pub(crate) const MODEL_PROVIDER: [usize; 4] = [18, 19, 20, 21];
-const PARTICULAR: [usize; 4] = [10, 11, 12, RPC_SERVICE];
+const PARTICULAR: [usize; 5] = [10, 22, 11, 12, RPC_SERVICE];
 
 /// Databases that are used as caches.
 const CACHES: [&str; 4] = ["redis", "valkey", "memcached", "keydb"];

@@ -2,6 +2,8 @@
 //!
 //! Start at [`ProxyFacts::from_values`].
 
+use crate::gateway::{Outcome, UPSTREAM_KEY};
+
 /// The resource attribute that holds the name of a [`ProxyRole`].
 pub const PROXY_ROLE_KEY: &str = "outrigger.proxy";
 /// The attribute of a span that holds the name of a [`ProxyRefusal`].
@@ -73,6 +75,22 @@ impl ProxyRefusal {
         ProxyRefusal::ALL.into_iter().find(|refusal| refusal.name() == name)
     }
 
+    /// The refusal with which a gateway has itself brought about this outcome.
+    pub fn with_outcome(outcome: Outcome) -> Option<ProxyRefusal> {
+        match outcome {
+            Outcome::BreakerOpen => Some(ProxyRefusal::CircuitBreaker),
+            Outcome::RateLimited => Some(ProxyRefusal::RateLimit),
+            Outcome::Unauthorised => Some(ProxyRefusal::Unauthorised),
+            Outcome::NoRoute => Some(ProxyRefusal::NoRoute),
+            Outcome::Served
+            | Outcome::UpstreamFailed
+            | Outcome::UpstreamUnreachable
+            | Outcome::Fallback
+            | Outcome::ClientGaveUp
+            | Outcome::GatewayFailed => None,
+        }
+    }
+
     /// The refusal among Envoy's response flags, such as `UF,UO`.
     pub fn from_flags(flags: &str) -> Option<ProxyRefusal> {
         flags.split(',').find_map(|flag| match flag.trim() {
@@ -87,12 +105,13 @@ impl ProxyRefusal {
 }
 
 /// The attributes of a proxy's span that are read. Their index in this list is their number. Each has few values.
-pub const PROXY_KEYS: [&str; 8] = [
+pub const PROXY_KEYS: [&str; 9] = [
     "response_flags",
     "upstream_cluster",
     "retry.count",
     PROXY_REFUSAL_KEY,
     "error.reason",
+    UPSTREAM_KEY,
     "server.address",
     "http.authority",
     "http.host",
@@ -112,20 +131,20 @@ pub struct ProxyFacts {
 impl ProxyFacts {
     /// Reads the values of [`PROXY_KEYS`], numbers as their text. Empty means missing.
     pub fn from_values(values: &[&str; PROXY_KEYS.len()]) -> ProxyFacts {
-        let [flags, cluster, retries, refusal, reset_reason, hosts @ ..] = *values;
+        let [flags, cluster, retries, refusal, reset_reason, upstream, hosts @ ..] = *values;
         // Envoy repeats the flags on the attempt that it did not make, and gives only that span a reason.
         let from_flags = if reset_reason.is_empty() { ProxyRefusal::from_flags(flags) } else { None };
         ProxyFacts {
             refusal: ProxyRefusal::named(refusal).or(from_flags),
             upstream: host_of_cluster(cluster)
-                .or_else(|| hosts.into_iter().find(|host| !host.is_empty()).map(Box::from)),
+                .or_else(|| [upstream].into_iter().chain(hosts).find(|host| !host.is_empty()).map(Box::from)),
             is_retry: !matches!(retries, "" | "0"),
         }
     }
 }
 
-/// The host behind one of Envoy's clusters.
-fn host_of_cluster(cluster: &str) -> Option<Box<str>> {
+/// The host behind one of Envoy's clusters. Any other name is returned as it is.
+pub fn host_of_cluster(cluster: &str) -> Option<Box<str>> {
     // Istio ends the name that a cluster has in statistics with a semicolon.
     let cluster = cluster.trim_end_matches(';');
     let mut pieces = cluster.split('/');

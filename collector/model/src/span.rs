@@ -173,9 +173,10 @@ pub enum AddedAttribute {
     DroppedEvents,
     /// How many links its sender left out.
     DroppedLinks,
-    /// Why it counts as failed although it was sent without a status: `status_code`, `error_attribute` or `exception`.
+    /// Why it counts as failed although it was sent without a status: `status_code`, `error_attribute`, `exception`
+    /// or `outcome`.
     Failure,
-    /// Why a client or producer span is not counted as a call: [`DUPLICATE_CALL`] or [`CONNECT_CALL`].
+    /// Why it is not counted as a call or a request: [`DUPLICATE_CALL`], [`CONNECT_CALL`] or [`LOGGED_REQUEST`].
     Uncounted,
 }
 
@@ -183,6 +184,8 @@ pub enum AddedAttribute {
 pub const DUPLICATE_CALL: &str = "duplicate";
 /// The value of [`AddedAttribute::Uncounted`] for a span that only obtained a connection.
 pub const CONNECT_CALL: &str = "connect";
+/// The value of [`AddedAttribute::Uncounted`] for a gateway's span whose request was counted from the access log.
+pub const LOGGED_REQUEST: &str = "access_log";
 
 impl AddedAttribute {
     /// All of them, in their order.

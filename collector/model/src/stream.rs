@@ -1,6 +1,7 @@
 //! Where records come from: a resource and an instrumentation scope.
 
 use crate::filter::path;
+use crate::gateway::{GATEWAY_KEY, RequestSource};
 use crate::proxy::{PROXY_ROLE_KEY, ProxyRole};
 use crate::service::{self, ServiceId, UNNAMED_SERVICE};
 use crate::value::Value;
@@ -80,6 +81,16 @@ impl Stream {
             Value::Str(name) => ProxyRole::ALL.into_iter().find(|role| *role.name() == **name),
             _ => None,
         })
+    }
+
+    /// Whether a sidecar sent its records.
+    pub fn is_of_sidecar(&self) -> bool {
+        matches!(self.proxy(), Some(ProxyRole::Inbound | ProxyRole::Outbound))
+    }
+
+    /// How its gateway has reported its spans; `None` for any other stream.
+    pub fn gateway(&self) -> Option<RequestSource> {
+        RequestSource::named(self.resource_text(GATEWAY_KEY)?)
     }
 
     /// An attribute of the resource, when it is text and not empty.

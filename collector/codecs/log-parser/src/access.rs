@@ -31,7 +31,15 @@ pub struct RequestLine<'t> {
     pub(crate) status: u16,
     /// The text after the request and its status.
     after: &'t str,
-    is_haproxy: bool,
+    format: Format,
+}
+
+/// The formats that have the status before the request, and all others.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Format {
+    Haproxy,
+    LoadBalancer,
+    Other,
 }
 
 impl<'t> RequestLine<'t> {
@@ -46,8 +54,23 @@ impl<'t> RequestLine<'t> {
         let before = before.strip_suffix(' ').filter(|before| !before.contains('\n'))?;
         let from_quote = from_quote.lines().next()?;
         let (client, time, between) = split_at_time(before).unwrap_or(("", "", before));
-        let line = RequestLine { before, client, time, between, request: "", status: 0, after: "", is_haproxy: false };
-        line.with_status_after(from_quote).or_else(|| line.with_status_before(from_quote))
+        let line =
+            RequestLine { before, client, time, between, request: "", status: 0, after: "", format: Format::Other };
+        line.with_status_after(from_quote)
+            .or_else(|| line.with_status_before(from_quote))
+            .or_else(|| line.of_load_balancer(from_quote))
+    }
+
+    /// Reads AWS's `https TIME app/web/50dc CLIENT TARGET 0.000 0.001 0.000 200 200 34 366` and `"GET https://shop:443/ HTTP/1.1"`.
+    fn of_load_balancer(self, from_quote: &'t str) -> Option<RequestLine<'t>> {
+        let mut words = self.before.split(' ');
+        let time = words.nth(1)?;
+        if !words.next()?.starts_with("app/") {
+            return None;
+        }
+        let status = level::status(words.nth(5)?)?;
+        let (request, after) = quoted(from_quote)?;
+        Some(RequestLine { time, request, status, after, format: Format::LoadBalancer, ..self })
     }
 
     /// Reads `"GET / HTTP/1.1" 200 5`.
@@ -74,7 +97,7 @@ impl<'t> RequestLine<'t> {
         // The status is -1 when there was no response.
         let status = words.next().and_then(|status| level::status(if status == "-1" { "0" } else { status }))?;
         let request = from_quote.trim_end().trim_matches('"');
-        Some(RequestLine { request, status, is_haproxy: true, ..self })
+        Some(RequestLine { request, status, format: Format::Haproxy, ..self })
     }
 
     /// Envoy's reasons for a failure, or a dash. They stand where other proxies have a size.

@@ -314,7 +314,7 @@ pub(super) fn is_istio_gateway_name(name: &str) -> bool {
     name.ends_with("gressgateway") || name.ends_with("-istio")
 }
 
-fn is_gateway_name(name: &str) -> bool {
+pub(crate) fn is_gateway_name(name: &str) -> bool {
     words(name).any(|word| GATEWAY_WORDS.contains(&word))
         && words(name).all(|word| GATEWAY_WORDS.contains(&word) || COMMON_WORDS.contains(&word))
 }

@@ -311,7 +311,7 @@ impl Sender {
 pub fn mark_duplicates(batch: &mut DecodedRecords, rows: &[usize]) {
     let mut marks = Vec::with_capacity(rows.len());
     for row in rows.iter().copied().filter(|row| !is_uncounted(batch, *row)) {
-        marks.push(NewAttribute { row, key: NewKey::Field(AddedAttribute::Uncounted), text: DUPLICATE_CALL });
+        marks.push(NewAttribute::text(row, NewKey::Field(AddedAttribute::Uncounted), DUPLICATE_CALL));
     }
     new_attributes::insert(batch, &marks);
 }

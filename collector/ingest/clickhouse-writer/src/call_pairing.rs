@@ -21,7 +21,7 @@ use tokio::time::{Instant, timeout_at};
 type Turns = Arc<Mutex<HashMap<TenantId, Instant>>>;
 
 /// Ends the lookups of a tenant.
-struct Deadline<'a>(Instant, &'a Shutdown);
+pub(crate) struct Deadline<'a>(pub(crate) Instant, pub(crate) &'a Shutdown);
 
 /// Starts the lookups, which run until `shutdown`.
 pub fn start_call_pairing(tasks: &Tasks, presence: &Presence, sources: &MetricSources, shutdown: &Shutdown) {

@@ -21,6 +21,7 @@ mod presence;
 mod rollups;
 mod sample_writer;
 mod series_deletes;
+mod traced_services;
 mod writer;
 
 pub use attempts::WriterStats;
@@ -33,4 +34,5 @@ pub use presence::{PollState, Presence};
 pub use rollups::build_rollups;
 pub use sample_writer::{MetricSources, SampleWriter};
 pub use series_deletes::apply_series_deletes;
+pub use traced_services::watch_traced_services;
 pub use writer::{Writer, WriterResources};

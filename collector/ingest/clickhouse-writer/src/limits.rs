@@ -56,3 +56,6 @@ pub(crate) const PAIRING_TASKS: u32 = 4;
 pub(crate) const ROLLUP_INTERVAL: Duration = Duration::from_secs(30);
 /// ClickHouse ends a read for such an update after this time.
 pub(crate) const ROLLUP_READ_TIMEOUT: Duration = Duration::from_secs(300);
+
+/// How often the senders of spans are looked up. A gateway's access log may count beside its spans for that long.
+pub(crate) const TRACED_SERVICES_INTERVAL: Duration = Duration::from_secs(5);

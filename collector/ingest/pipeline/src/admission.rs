@@ -1,6 +1,7 @@
 //! Turns a request into a durable entry: run its [`stages`], append it, and answer its sender.
 
 mod default_masking;
+mod gateways;
 mod masking;
 mod message;
 mod stages;
@@ -26,6 +27,7 @@ use crate::telemetry_log::TelemetryLog;
 use crate::tenant_directory::TenantDirectory;
 use basics::{MemoryBudget, Reservation, TenantId, Timestamp};
 use bytes::Bytes;
+use codecs::gateways::Gateways;
 use codecs::inflate::Coding;
 use codecs::otlp::records::RecordLimits;
 use codecs::span_marks::{OrphanedCalls, RecentCalls};
@@ -35,7 +37,7 @@ use model::Telemetry;
 use parking_lot::Mutex;
 use record_store::{RecordStore, RetentionRules};
 use std::ops::RangeInclusive;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use wal::NewEntry;
 
@@ -60,6 +62,9 @@ pub struct Ingest {
     pace: Option<Pace>,
     series_capacity: Option<Arc<SeriesCapacity>>,
     recent_calls: Arc<Mutex<RecentCalls>>,
+    gateways: Arc<Gateways>,
+    /// For logs: the admission of the spans that are made of access logs.
+    spans: OnceLock<Arc<Ingest>>,
     /// A store writer takes from the queue, so a small request can be answered once its records are searchable.
     is_fed: bool,
 }
@@ -83,6 +88,8 @@ impl Ingest {
             budget,
             quotas,
             retention: RetentionRules::uniform(settings.retention),
+            gateways: Arc::new(Gateways::new(settings.client_header.as_deref())),
+            spans: OnceLock::new(),
             settings,
             pace: None,
             series_capacity: None,
@@ -101,6 +108,8 @@ impl Ingest {
             budget: self.budget.clone(),
             quotas: self.quotas.clone(),
             settings: self.settings.clone(),
+            gateways: self.gateways.clone(),
+            spans: OnceLock::new(),
             retention,
             pace: None,
             series_capacity: None,
@@ -363,7 +372,7 @@ impl Ingest {
     /// Appends a request to the log. `key` is the one given to [`Retries::begin`](crate::retries::Retries::begin), if
     /// that was called.
     fn append(&self, prepared: PreparedRequest, key: Option<RequestKey>, done: Completion) {
-        let PreparedRequest { orphans, sums, masked_key, entry, raw, mut pending, cost, receipt, .. } = prepared;
+        let PreparedRequest { orphans, sums, masked_key, entry, raw, mut pending, cost, receipt, spans, .. } = prepared;
         let mut slices = Vec::with_capacity(raw.len() + 1);
         slices.push(Bytes::from(entry.encode_header()));
         slices.extend(raw);
@@ -403,39 +412,40 @@ impl Ingest {
         let later = responder.clone();
         let new_entry = NewEntry { kind: entry_kind(self.signal), slices };
         let for_bucket = self.log.outbox.get().map(|outbox| (outbox.clone(), new_entry.clone()));
-        let taken = self.log.wal.append(
-            new_entry,
-            Box::new(move |result: Result<wal::Position, wal::WalError>| {
-                let Some((in_flight, done)) = take(&later) else { return };
-                match result {
-                    Ok(position) => {
-                        if let Some((outbox, entry)) = for_bucket {
-                            outbox.note_durable(position.0, tenant, entry);
-                        }
-                        match &booking {
-                            Some(sums) => {
-                                in_flight.ledger.acknowledge(tenant, in_flight.signal, receipt.received, sums)
-                            }
-                            None => in_flight.ledger.duplicate_check(tenant, in_flight.signal, receipt.received),
-                        }
-                        if let Some(orphans) = orphans {
-                            recent_calls.lock().remember(orphans, pending.received_at);
-                        }
-                        let pending = PendingRequest { position: position.0, ..pending };
-                        queue_durable(in_flight, pending, receipt, done, is_fed);
+        let when_written: wal::Completion = Box::new(move |result: Result<wal::Position, wal::WalError>| {
+            let Some((in_flight, done)) = take(&later) else { return };
+            match result {
+                Ok(position) => {
+                    if let Some((outbox, entry)) = for_bucket {
+                        outbox.note_durable(position.0, tenant, entry);
                     }
-                    Err(error) => {
-                        quotas.give_back(tenant, cost);
-                        in_flight.refuse(done, error.into());
+                    match &booking {
+                        Some(sums) => in_flight.ledger.acknowledge(tenant, in_flight.signal, receipt.received, sums),
+                        None => in_flight.ledger.duplicate_check(tenant, in_flight.signal, receipt.received),
                     }
+                    if let Some(orphans) = orphans {
+                        recent_calls.lock().remember(orphans, pending.received_at);
+                    }
+                    let pending = PendingRequest { position: position.0, ..pending };
+                    queue_durable(in_flight, pending, receipt, done, is_fed);
                 }
-            }),
-        );
+                Err(error) => {
+                    quotas.give_back(tenant, cost);
+                    in_flight.refuse(done, error.into());
+                }
+            }
+        });
+        let taken = match spans {
+            Some(spans) => {
+                self.append_derived(*spans).and_then(|()| Ok(self.log.wal.append_companion(new_entry, when_written)?))
+            }
+            None => self.log.wal.append(new_entry, when_written).map_err(IngestError::from),
+        };
         if let Err(error) = taken
             && let Some((in_flight, done)) = take(&responder)
         {
             self.quotas.give_back(tenant, cost);
-            in_flight.refuse(done, error.into());
+            in_flight.refuse(done, error);
         }
     }
 
@@ -535,6 +545,8 @@ struct PreparedRequest {
     pending: PendingRequest,
     /// For spans: the calls that a later request may report again.
     orphans: Option<OrphanedCalls>,
+    /// For logs: the spans of their access logs.
+    spans: Option<Box<PreparedRequest>>,
     /// What it was charged for.
     cost: Cost,
     receipt: Receipt,

@@ -4,6 +4,7 @@ use crate::limits::{ATTRIBUTES_MAX, DEPTH_MAX, RECORD_BYTES_MAX, RECORDS_MAX};
 use crate::record_copies::{Fingerprint, fingerprints};
 use crate::store_queue::PendingRequest;
 use basics::Timestamp;
+use codecs::gateways::annotate;
 use codecs::otlp::records::{RecordLimits, decode_and_read, decode_metrics};
 use codecs::span_marks::{OrphanedCalls, RecentCalls, ReportedCalls, mark_duplicates};
 use log_parser::Bounds;
@@ -49,7 +50,12 @@ impl PendingRequest {
                 self.repeated_calls.iter().filter_map(|call| kept.binary_search(call).ok()).collect();
             mark_duplicates(&mut batch, &rows);
         }
-        Ok(self.identify(signal, batch))
+        // A copy of a span must have the same fingerprint, whatever is known about its gateway by then.
+        let mut records = self.identify(signal, batch);
+        if !self.gateway_notes.is_empty() {
+            annotate(&mut records.batch, &self.gateway_notes);
+        }
+        Ok(records)
     }
 
     /// Like [`PendingRequest::take_records`], for the points of OTLP.

@@ -32,6 +32,8 @@ pub(crate) fn signal_from_kind(kind: u8) -> Option<Telemetry> {
 const VERSION: u8 = 2;
 /// The version of an entry that holds a masked request.
 const MASKED_VERSION: u8 = 3;
+/// Added to either version if notes about the spans of gateways end the header.
+const NOTED_VERSIONS: u8 = 2;
 /// The fields before the length of the message.
 const HEADER_BYTES: usize = 32;
 /// The length of the message.
@@ -86,6 +88,8 @@ pub struct IngestEntry {
     pub series: Option<SeriesNote>,
     /// The ordinals of the spans whose calls an earlier request has reported, ascending.
     pub repeated_calls: Vec<u32>,
+    /// What was decided about the spans of gateways; see [`codecs::gateways::annotate`].
+    pub gateway_notes: Bytes,
 }
 
 /// What an entry says about series.
@@ -171,6 +175,7 @@ impl IngestEntry {
             };
         let mut bytes = Vec::with_capacity(length);
         let version = if self.left_out.is_some() { MASKED_VERSION } else { VERSION };
+        let version = if self.gateway_notes.is_empty() { version } else { version + NOTED_VERSIONS };
         bytes.extend_from_slice(&[version, format_code(self.format), coding_code(self.coding), flags]);
         bytes.extend_from_slice(&self.tenant.0.to_le_bytes());
         bytes.extend_from_slice(&self.received_at.0.to_le_bytes());
@@ -212,6 +217,11 @@ impl IngestEntry {
             let count = u32::try_from(self.repeated_calls.len()).expect("they are among the records");
             bytes.extend([count].iter().chain(&self.repeated_calls).flat_map(|number| number.to_le_bytes()));
         }
+        if !self.gateway_notes.is_empty() {
+            let length = u32::try_from(self.gateway_notes.len()).expect("each record has one short note at most");
+            bytes.extend(length.to_le_bytes());
+            bytes.extend_from_slice(&self.gateway_notes);
+        }
         bytes
     }
 
@@ -221,9 +231,11 @@ impl IngestEntry {
         let (header, rest) = entry.split_first_chunk::<HEADER_BYTES>().ok_or(cut_short.clone())?;
         let mut header = EntryCursor(header);
         let version = header.byte();
-        if version != VERSION && version != MASKED_VERSION {
+        if !(VERSION..=MASKED_VERSION + NOTED_VERSIONS).contains(&version) {
             return Err(EntryError::TooNew(version));
         }
+        let has_notes = version > MASKED_VERSION;
+        let version = if has_notes { version - NOTED_VERSIONS } else { version };
         let format = format_from_code(header.byte()).ok_or(EntryError::Malformed("unknown format"))?;
         let coding = coding_from_code(header.byte()).ok_or(EntryError::Malformed("unknown coding"))?;
         let flags = header.byte();
@@ -248,6 +260,7 @@ impl IngestEntry {
         let left_out = (version == MASKED_VERSION).then(|| decode_left_out(&mut request)).transpose()?;
         let series = decode_series(flags, &mut request)?;
         let repeated_calls = if flags & FLAG_REPEATED_CALLS == 0 { Vec::new() } else { decode_ordinals(&mut request)? };
+        let gateway_notes = if has_notes { decode_bytes(&mut request)? } else { Bytes::new() };
         if rejections.last().is_some_and(|last| last.ordinal >= received) {
             return Err(EntryError::Malformed("a rejection beyond the records"));
         }
@@ -266,6 +279,7 @@ impl IngestEntry {
             left_out,
             series,
             repeated_calls,
+            gateway_notes,
         };
         Ok((entry, request))
     }
@@ -302,9 +316,7 @@ fn decode_series(flags: u8, rest: &mut &[u8]) -> Result<Option<SeriesNote>, Entr
     }
     if flags & FLAG_REMOTE != 0 {
         let tenant = TenantId(u32::from_le_bytes(take(rest)?));
-        let length = u32::from_le_bytes(take(rest)?);
-        let sides = rest.split_off(..length as usize).ok_or(EntryError::Malformed("truncated"))?;
-        return Ok(Some(SeriesNote::RemoteSides(tenant, Bytes::copy_from_slice(sides))));
+        return Ok(Some(SeriesNote::RemoteSides(tenant, decode_bytes(rest)?)));
     }
     if flags & FLAG_VERDICT == 0 {
         return Ok(None);
@@ -313,6 +325,12 @@ fn decode_series(flags: u8, rest: &mut &[u8]) -> Result<Option<SeriesNote>, Entr
     let unwritten = decode_written(rest)?;
     let ordinals = decode_ordinals(rest)?;
     Ok(Some(SeriesNote::Verdict(SeriesVerdict { position, ordinals, unwritten })))
+}
+
+/// Reads a length, and so many bytes.
+fn decode_bytes(rest: &mut &[u8]) -> Result<Bytes, EntryError> {
+    let length = u32::from_le_bytes(take(rest)?);
+    rest.split_off(..length as usize).map(Bytes::copy_from_slice).ok_or(EntryError::Malformed("truncated"))
 }
 
 /// Reads a count, and so many ordinals.

@@ -27,6 +27,8 @@ pub enum Protocol {
     File,
     /// The samples that rules record.
     Rule,
+    /// The spans that are made of the access logs of gateways.
+    AccessLog,
 }
 
 impl Protocol {
@@ -42,6 +44,7 @@ impl Protocol {
             Protocol::Scrape => "scrape",
             Protocol::File => "file",
             Protocol::Rule => "rule",
+            Protocol::AccessLog => "access_log",
         }
     }
 }

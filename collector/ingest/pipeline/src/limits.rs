@@ -131,3 +131,6 @@ pub(crate) const RECORD_READER_STEP_BYTES: usize = 4 << 20;
 pub(crate) const NORMALIZING_SHARE_OF_BUDGET: u64 = 2;
 /// The samples that rules record are admitted in requests of about this size.
 pub(crate) const RECORDED_REQUEST_BYTES: usize = 256 * 1024;
+
+/// Most parts that are opened after a start to learn which gateways send spans.
+pub(crate) const RECALLED_PARTS_MAX: usize = 8;

@@ -312,6 +312,7 @@ pub fn blank_entry(received_at: Timestamp) -> NewEntry {
         left_out: None,
         series: None,
         repeated_calls: Vec::new(),
+        gateway_notes: Bytes::new(),
     };
     let slices = vec![header.encode_header().into(), Bytes::from_static(BLANK_REQUEST)];
     NewEntry { kind: entry_kind(Telemetry::Metrics), slices }

@@ -17,8 +17,8 @@ use codecs::inflate::Coding;
 use codecs::remote_write::write::{push_histogram, push_labels, push_sample};
 use model::{Exemplar, LabelSet, Sample, SampleValue, Samples, SeriesNumber, SeriesSink};
 
-/// The protobuf field 1000 with the value 1. Remote write has no such field, so readers skip it.
-const MARK: [u8; 3] = [0xc0, 0x3e, 0x01];
+/// The protobuf field 1000 with the value 1. Neither remote write nor OTLP has such a field, so readers skip it.
+pub(crate) const MARK: [u8; 3] = [0xc0, 0x3e, 0x01];
 
 /// Collects the samples of rules.
 #[derive(Debug, Default)]
@@ -110,8 +110,10 @@ impl Ingest {
 }
 
 impl SentRequest {
-    /// Whether it holds samples that the rules of this collector have recorded.
+    /// Whether it holds samples that the rules of this collector have recorded, or spans that it has made of access logs.
     pub fn is_recorded(&self) -> bool {
-        self.format == Format::RemoteWrite && !self.is_compressed() && self.body.starts_with(&MARK)
+        matches!(self.format, Format::RemoteWrite | Format::Protobuf)
+            && !self.is_compressed()
+            && self.body.starts_with(&MARK)
     }
 }

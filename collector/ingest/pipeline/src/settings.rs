@@ -24,6 +24,8 @@ pub struct IngestSettings {
     pub rules: Arc<ActiveRules>,
     /// What is masked before a request is written.
     pub mask: Option<Arc<MaskSettings>>,
+    /// The request header that names the client of a gateway.
+    pub client_header: Option<Box<str>>,
 }
 
 impl Default for IngestSettings {
@@ -36,6 +38,7 @@ impl Default for IngestSettings {
             quotas: QuotaSettings::default(),
             rules: Arc::default(),
             mask: None,
+            client_header: None,
         }
     }
 }

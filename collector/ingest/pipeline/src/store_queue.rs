@@ -37,6 +37,8 @@ pub(crate) struct PendingRequest {
     pub(crate) rejected: Vec<u32>,
     /// See [`IngestEntry::repeated_calls`](crate::IngestEntry::repeated_calls).
     pub(crate) repeated_calls: Vec<u32>,
+    /// See [`IngestEntry::gateway_notes`](crate::IngestEntry::gateway_notes).
+    pub(crate) gateway_notes: Bytes,
     /// Records that are to be stored.
     pub(crate) records: u32,
     /// What the decoded records will take in the head.

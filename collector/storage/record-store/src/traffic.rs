@@ -24,7 +24,7 @@ mod totals;
 mod weight;
 
 pub use calls::{CallColumns, Calls, Link, Relation, Share, linked_keys, pairing_key};
-pub use class::{Classes, KEY_TEXT_BYTES_MAX, SpanClass};
+pub use class::{Classes, GATEWAY_KEYS, KEY_TEXT_BYTES_MAX, SpanClass};
 pub use classifier::{ClassColumns, Classifier, Detail, Names};
 pub use durations::Durations;
 pub use families::{FAMILY_KEY_FACTOR, Family, Membership, SpanMarker, SpanMarks, role, span_key};

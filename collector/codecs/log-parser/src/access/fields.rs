@@ -1,6 +1,6 @@
 //! The fields of a line of an access log, under the names that nginx has for most of them.
 
-use super::{RequestLine, quoted};
+use super::{Format, RequestLine, quoted};
 use crate::limits::LINE_FIELDS_MAX;
 use crate::names::id_key;
 use core::net::SocketAddr;
@@ -9,6 +9,9 @@ use core::net::SocketAddr;
 const ISTIO_DETAILS_MAX: usize = 3;
 /// What follows the figures in the default formats of Envoy, and from the sixth on of Istio. An empty name is left out.
 const ENVOY_TEXTS: [&str; 6] = ["", "user_agent", "request_id", "vhost", "upstream_addr", "upstream_cluster"];
+
+/// The logger with which Spring Cloud Gateway writes its access log.
+const NETTY_LOGGER: &str = "http.server.AccessLog";
 
 /// The attributes of a line.
 #[derive(Debug, Default)]
@@ -25,8 +28,10 @@ impl<'t> RequestLine<'t> {
         let mut fields = AccessFields::default();
         fields.numbers.push(("status", i64::from(self.status)));
         fields.add_request(self.request);
-        if self.is_haproxy {
+        if self.format == Format::Haproxy {
             fields.add_haproxy(self.client, self.between);
+        } else if self.format == Format::LoadBalancer {
+            fields.add_load_balancer(self.before, self.after);
         } else if let Some(flags) = self.response_flags() {
             fields.add_text("response_flags", flags);
             fields.add_envoy(self.after);
@@ -36,6 +41,10 @@ impl<'t> RequestLine<'t> {
                 fields.add_text("vhost", self.between);
             }
             fields.add_combined(self.after);
+            // Other servers write microseconds in this place.
+            if self.before.contains(NETTY_LOGGER) {
+                fields.add_number("duration_ms", values(self.after).nth(1).unwrap_or(""));
+            }
         }
         fields
     }
@@ -94,26 +103,64 @@ impl<'t> AccessFields<'t> {
         self.add_appended(rest);
     }
 
-    /// Reads pairs, and the values that show what they are: nginx's `$request_time` and `$upstream_addr`.
+    /// Reads pairs, and the values that show what they are, as ingress-nginx, APISIX and Traefik append them.
     fn add_appended(&mut self, mut rest: &'t str) {
         for _ in 0..LINE_FIELDS_MAX {
             let is_key = |key: &str| key.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
             let (key, written) = rest.split_once('=').filter(|(key, _)| is_key(key)).unwrap_or(("", rest));
             let value;
             (value, rest) = next_value(written);
-            let key = match key {
-                "" if is_seconds(value) => "request_time",
-                "" if value.parse::<SocketAddr>().is_ok() => "upstream_addr",
-                _ => key,
-            };
             // The ids of a trace become fields of the record itself.
-            if id_key(key).is_none() {
+            if key.is_empty() {
+                self.add_unnamed(value);
+            } else if id_key(key).is_none() {
                 self.add_text(key, value);
             }
             if rest.is_empty() {
                 return;
             }
         }
+    }
+
+    fn add_unnamed(&mut self, value: &'t str) {
+        let has = |key: &str| self.texts.iter().any(|(known, _)| *known == key);
+        if is_seconds(value) {
+            let is_second = has("request_time") && has("upstream_addr");
+            self.add_text(if is_second { "upstream_response_time" } else { "request_time" }, value);
+        } else if value.parse::<SocketAddr>().is_ok() {
+            self.add_text("upstream_addr", value);
+        } else if let Some(name) = value.strip_prefix('[').and_then(|name| name.strip_suffix(']')) {
+            self.add_text("proxy_upstream_name", name);
+        } else if value
+            .rsplit_once('@')
+            .is_some_and(|(_, provider)| provider.bytes().all(|byte| byte.is_ascii_lowercase()))
+        {
+            self.add_text("RouterName", value);
+        } else if let Some(address) = value.strip_prefix("http://")
+            && has("RouterName")
+        {
+            self.add_text("upstream_addr", address);
+        } else if let Some(millis) = value.strip_suffix("ms") {
+            self.add_number("duration_ms", millis);
+        }
+    }
+
+    /// Reads the twelve words before the request, and `"agent" cipher protocol arn:…:targetgroup/pay/73e2` after it.
+    fn add_load_balancer(&mut self, before: &'t str, after: &'t str) {
+        let words: Vec<&str> = before.split(' ').collect();
+        let [_, _, elb, client, target, first, of_target, last, _, target_status, _, sent] = words[..] else { return };
+        self.add_number("bytes", sent);
+        // A step that did not happen has -1.
+        let millis = [first, of_target, last].map(|seconds| seconds.replace('.', "").parse().unwrap_or(0).max(0));
+        self.numbers.push(("duration_ms", millis.into_iter().fold(0, i64::saturating_add)));
+        self.add_text("elb", elb);
+        self.add_text("remote_addr", without_port(client));
+        self.add_text("upstream_addr", target);
+        self.add_text("upstream_status", target_status);
+        self.add_text("upstream_response_time", if is_seconds(of_target) { of_target } else { "" });
+        let mut values = values(after);
+        self.add_text("user_agent", values.next().unwrap_or(""));
+        self.add_text("target_group", values.nth(2).and_then(|arn| arn.split('/').nth(1)).unwrap_or(""));
     }
 
     /// Reads `UF 0 91 30 - "forwarded for" "agent" "id" "host" "10.0.0.9:8080"`.
@@ -123,18 +170,20 @@ impl<'t> AccessFields<'t> {
             values.next_if(|value| value.parse::<u64>().is_err());
         }
         let figures: Vec<&str> = values.by_ref().take(4).collect();
-        let [_received, sent, duration_ms, _upstream_ms] = figures[..] else { return };
+        let [_received, sent, duration_ms, upstream_ms] = figures[..] else { return };
         self.add_number("bytes", sent);
         self.add_number("duration_ms", duration_ms);
+        self.add_number("upstream_service_time", upstream_ms);
         for (key, value) in ENVOY_TEXTS.into_iter().zip(&mut values) {
             // Operators append their own values where Istio has its cluster, such as `outbound|8080||pay`.
             if key != "upstream_cluster" || value.contains('|') || value.ends_with("Cluster") {
                 self.add_text(key, value);
             }
         }
-        // Istio goes on with its own two addresses, and then the client's.
+        // Istio goes on with its own two addresses, the client's, the name of the server, and the route.
         if let Some(client) = values.nth(2).filter(|client| client.parse::<SocketAddr>().is_ok()) {
             self.add_text("remote_addr", without_port(client));
+            self.add_text("route_name", values.nth(1).unwrap_or(""));
         }
     }
 
@@ -150,6 +199,10 @@ impl<'t> AccessFields<'t> {
         self.add_text("backend", backend);
         self.add_text("server", server);
         self.add_text("termination_state", rest.get(2).unwrap_or(&""));
+        // The fourth timer is the wait for the server's headers, or -1.
+        self.add_number("upstream_service_time", timers.split('/').nth(3).filter(|timer| *timer != "-1").unwrap_or(""));
+        let captured = figures.split_once(" {").and_then(|(_, rest)| rest.split_once('}'));
+        self.add_text("captured_request_headers", captured.map_or("", |(headers, _)| headers));
     }
 }
 

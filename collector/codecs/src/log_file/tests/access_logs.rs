@@ -25,13 +25,13 @@ fn the_variants_of_the_combined_format_have_its_fields() {
         r#"192.0.2.7 - - [15/Jan/2027:07:59:00 +0000] shop.example "GET /pay/7 HTTP/1.1" 502 229 0.004 "-" "curl/8" 10.0.0.9:8080 502 0.003 "http://shop.example""#,
         "error",
         "status:502 bytes:229 method=GET path=/pay/7 protocol=HTTP/1.1 remote_addr=192.0.2.7 vhost=shop.example request_time=0.004 \
-         user_agent=curl/8 upstream_addr=10.0.0.9:8080",
+         user_agent=curl/8 upstream_addr=10.0.0.9:8080 upstream_response_time=0.003",
     );
     check(
         r#"192.0.2.7 - - [15/Jan/2027:07:59:00 +0000] "GET / HTTP/2.0" 404 9 "-" "curl/8" 80 0.004 [shop-pay-80] [] 10.0.0.9:8080 9 0.003 404 4f1c"#,
         "warn",
         "status:404 bytes:9 method=GET path=/ protocol=HTTP/2.0 remote_addr=192.0.2.7 user_agent=curl/8 request_time=0.004 \
-         upstream_addr=10.0.0.9:8080",
+         proxy_upstream_name=shop-pay-80 upstream_addr=10.0.0.9:8080 upstream_response_time=0.003",
     );
     check(
         r#"shop.example:443 2001:db8::7 - kim [15/Jan/2027:07:59:00 +0000] "\x16\x03" 400 - "-" "-""#,
@@ -64,8 +64,8 @@ fn envoy_and_istio_have_their_flags_duration_and_upstream() {
         r#"[2027-01-15T07:59:00.000Z] "GET /pay/7 HTTP/1.1" 200 - via_upstream - "-" 0 135 4 4 "-" "curl/8" "9a2f" "pay:8000" "10.0.0.9:80" outbound|8000||pay 10.0.0.2:37652 10.96.0.5:8000 10.0.0.2:46520 - default"#,
         "info",
         &format!(
-            "status:200 bytes:135 duration_ms:4 {request} user_agent=curl/8 request_id=9a2f vhost=pay:8000 upstream_addr=10.0.0.9:80 \
-             upstream_cluster=outbound|8000||pay remote_addr=10.0.0.2"
+            "status:200 bytes:135 duration_ms:4 upstream_service_time:4 {request} user_agent=curl/8 request_id=9a2f vhost=pay:8000 \
+             upstream_addr=10.0.0.9:80 upstream_cluster=outbound|8000||pay remote_addr=10.0.0.2 route_name=default"
         ),
     );
     check(
@@ -80,8 +80,8 @@ fn haproxy_has_its_status_before_the_request() {
     check(
         r#"10.0.0.7:5000 [15/Jan/2027:16:59:00.000] in web/a 0/0/1/2/3 500 9 - - ---- 1/1/0/0/0 0/0 {shop} "GET / HTTP/1.1""#,
         "error",
-        "status:500 bytes:9 duration_ms:3 method=GET path=/ protocol=HTTP/1.1 remote_addr=10.0.0.7 frontend=in backend=web server=a \
-         termination_state=----",
+        "status:500 bytes:9 duration_ms:3 upstream_service_time:2 method=GET path=/ protocol=HTTP/1.1 remote_addr=10.0.0.7 \
+         frontend=in backend=web server=a termination_state=---- captured_request_headers=shop",
     );
 }
 
@@ -90,7 +90,7 @@ fn a_request_behind_the_header_of_a_logger_has_fields_and_keeps_its_level() {
     check(
         r#"2027-01-15T07:59:00.000Z  INFO 1 --- [ctor-http-nio-2] reactor.netty.http.server.AccessLog      : 192.0.2.7 - - [15/Jan/2027:07:59:00 +0000] "GET /pay/7 HTTP/1.1" 502 157 12"#,
         "info",
-        "status:502 bytes:157 method=GET path=/pay/7 protocol=HTTP/1.1 remote_addr=192.0.2.7",
+        "status:502 bytes:157 duration_ms:12 method=GET path=/pay/7 protocol=HTTP/1.1 remote_addr=192.0.2.7",
     );
 }
 

@@ -38,6 +38,7 @@ pub fn decode(signal: Signal, body: &[u8], rejected: &[u32]) -> Result<DecodedRe
     crate::proxies::recognise(signal, &mut batch);
     if signal == Signal::Spans {
         crate::renamed_keys::add_earlier(&mut batch);
+        crate::renamed_keys::add_http_status(&mut batch);
         crate::span_marks::mark(&mut batch);
     }
     Ok(batch)

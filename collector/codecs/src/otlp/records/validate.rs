@@ -267,6 +267,10 @@ impl<'a> Validator<'a> {
             // Its value is copied to the earlier name.
             weight.add_text(message);
         }
+        if key == conventions::MICROMETER_OUTCOME.as_bytes() && self.limits.signal == Telemetry::Spans {
+            findings.added_attributes += 1;
+            findings.new_key_bytes += KEY_CHARGE_BYTES + conventions::HTTP_STATUS[0].len() as u64;
+        }
         // The envelope of a shipper has become attributes.
         findings.may_have_kubernetes |= key.starts_with(b"kubernetes.") && self.lines.may_add_streams();
         Ok(())

@@ -1,9 +1,10 @@
-//! The stages between a request's body and its entry: translate and validate, normalize, apply rules, mask, decode.
+//! The stages between a request's body and its entry: translate and validate, normalize, apply rules, mask, decode, and
+//! read the records of gateways.
 //!
 //! Always true:
 //! - a stage that changes nothing leaves the body as it came, and the records decoded if it has decoded them;
 //! - a stage that changes something [replaces](StagedRequest::replace) the message, which the entry then holds;
-//! - the records that the store gets are those of the entry's message, with the entry's repeated calls marked.
+//! - the records that the store gets are those of the entry's message, with the entry's repeated calls and notes.
 //!
 //! Start at [`Ingest::prepare`].
 
@@ -103,8 +104,8 @@ impl Ingest {
         // The later stages change the ordinals, and reject no further record.
         let rejected = request.validation.rejected.as_slice();
         let rejections = if protocol.reports_each_record() { Arc::from(rejected) } else { Arc::default() };
-        // What rules record is made of data that has been masked and charged.
-        let is_recorded = protocol == Protocol::Rule;
+        // What the collector itself makes is made of data that has been masked and charged.
+        let is_recorded = matches!(protocol, Protocol::Rule | Protocol::AccessLog);
         let rules = if is_recorded { None } else { self.rules(tenant) };
         self.normalize(&mut request, rules.as_ref())?;
         let rules = match rules {
@@ -240,7 +241,16 @@ impl Ingest {
             None => vec![self.encode_body(&mut request)?],
         };
         let StagedRequest {
-            tenant, received_at, format, coding, message, validation, records, mut reservation, ..
+            tenant,
+            protocol,
+            received_at,
+            format,
+            coding,
+            message,
+            validation,
+            records,
+            mut reservation,
+            ..
         } = request;
         let decoding_bytes = if records.is_some() { 0 } else { validation.decoding_bytes };
         let id_count = if self.signal == Telemetry::Metrics { 0 } else { u64::from(validation.received) };
@@ -262,6 +272,7 @@ impl Ingest {
             left_out,
             series: None,
             repeated_calls: Vec::new(),
+            gateway_notes: Bytes::new(),
         };
         let receipt = Receipt { rejections: verdict.rejections, ..entry.receipt() };
         let sums = RequestSums { by_rule, ..entry.sums() };
@@ -277,6 +288,7 @@ impl Ingest {
             records: entry.records(),
             rejected,
             repeated_calls: Vec::new(),
+            gateway_notes: Bytes::new(),
             head_bytes: validation.head_bytes,
             reservation: Some(reservation),
             duplicate_check: None,
@@ -289,8 +301,15 @@ impl Ingest {
             Err(DecodeError::Wire(error)) => return Err(error.into()),
             Err(error @ DecodeError::Count { .. }) => unreachable!("validation and decoding count alike: {error}"),
         }
-        let orphans = if self.signal == Telemetry::Spans { pending.pair_calls(&self.recent_calls) } else { None };
+        let mut orphans = None;
+        if self.signal == Telemetry::Spans && protocol != Protocol::AccessLog {
+            orphans = pending.pair_calls(&self.recent_calls);
+            self.note_gateways(&mut pending)?;
+        }
+        let spans = self.derive_spans(&pending)?;
         entry.repeated_calls.clone_from(&pending.repeated_calls);
+        entry.gateway_notes = pending.gateway_notes.clone();
+        entry.head_bytes = pending.head_bytes;
         pending.claim = self.series_capacity.as_ref().map(|capacity| capacity.claim(&pending));
         entry.series = pending.claim.as_ref().map(|claim| SeriesNote::Request {
             budget_bytes: self.budget.limit_bytes(),
@@ -298,7 +317,18 @@ impl Ingest {
         });
         // Prometheus sends metadata, and at times exemplars, in requests without samples.
         let is_empty = pending.records == 0 && validation.written.exemplars == 0 && !validation.has_metadata;
-        Ok(PreparedRequest { is_empty, sums, masked_key, entry, raw, pending, orphans, cost: verdict.cost, receipt })
+        Ok(PreparedRequest {
+            is_empty,
+            sums,
+            masked_key,
+            entry,
+            raw,
+            pending,
+            orphans,
+            spans,
+            cost: verdict.cost,
+            receipt,
+        })
     }
 
     /// The body of an entry that holds the message. Sets the format and the coding of the request to those of that body.

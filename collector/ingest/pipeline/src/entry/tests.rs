@@ -20,6 +20,7 @@ fn sample() -> IngestEntry {
         left_out: None,
         series: None,
         repeated_calls: Vec::new(),
+        gateway_notes: Bytes::new(),
     }
 }
 
@@ -93,8 +94,8 @@ fn every_reject_reason_survives_its_code() {
 #[test]
 fn a_newer_or_broken_entry_is_told_apart() {
     let mut newer = sample().encode_header();
-    newer[0] = 4;
-    assert_eq!(IngestEntry::decode(&newer), Err(EntryError::TooNew(4)));
+    newer[0] = 6;
+    assert_eq!(IngestEntry::decode(&newer), Err(EntryError::TooNew(6)));
     let mut unordered = sample().encode_header();
     unordered[37] = 9;
     assert_eq!(IngestEntry::decode(&unordered), Err(EntryError::Malformed("rejections out of order")));
@@ -126,4 +127,17 @@ fn the_repeated_calls_end_the_header() {
     assert_eq!((bytes[3], &bytes[49..]), (130, &[2, 0, 0, 0, 1, 0, 0, 0, 7, 0, 0, 0][..]));
     assert_eq!(IngestEntry::decode(&bytes), Ok((entry, &[][..])));
     assert_eq!(IngestEntry::decode(&bytes[..bytes.len() - 1]), Err(EntryError::Malformed("truncated")));
+}
+
+#[test]
+fn notes_about_gateways_follow_the_repeated_calls_and_raise_the_version() {
+    for (left_out, version) in [(None, 4), (Some(OmittedRecords::default()), 5)] {
+        let entry =
+            IngestEntry { repeated_calls: vec![1], gateway_notes: Bytes::from_static(b"notes"), left_out, ..sample() };
+        let bytes = entry.encode_header();
+        assert_eq!(bytes[0], version);
+        assert!(bytes.ends_with(b"\x01\0\0\0\x05\0\0\0notes"), "{bytes:?}");
+        assert_eq!(IngestEntry::decode(&bytes), Ok((entry, &[][..])));
+        assert_eq!(IngestEntry::decode(&bytes[..bytes.len() - 1]), Err(EntryError::Malformed("truncated")));
+    }
 }

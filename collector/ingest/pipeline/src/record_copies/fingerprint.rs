@@ -15,6 +15,13 @@ pub(crate) struct Fingerprint {
     pub(super) hash: u128,
 }
 
+impl Fingerprint {
+    /// The hash of the record in a row, among the [`fingerprints`] of its batch.
+    pub(crate) fn of_row(all: &[Fingerprint], row: usize) -> Option<u128> {
+        all.binary_search_by_key(&row, |fingerprint| fingerprint.row).ok().map(|index| all[index].hash)
+    }
+}
+
 /// The fingerprints of the records that have an id, in their order.
 pub(crate) fn fingerprints(signal: Signal, tenant: TenantId, batch: &DecodedRecords) -> Vec<Fingerprint> {
     let rows = rows_with_id(signal, batch);

@@ -35,6 +35,7 @@ fn header(records: u32) -> IngestEntry {
         left_out: None,
         series: None,
         repeated_calls: Vec::new(),
+        gateway_notes: Bytes::new(),
     }
 }
 

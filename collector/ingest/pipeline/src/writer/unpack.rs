@@ -102,6 +102,7 @@ pub(super) fn pending_request(
         decoded: None,
         rejected: header.rejections.iter().map(|rejection| rejection.ordinal).collect(),
         repeated_calls: header.repeated_calls.clone(),
+        gateway_notes: header.gateway_notes.clone(),
         records: header.records(),
         head_bytes: header.head_bytes,
         reservation: None,

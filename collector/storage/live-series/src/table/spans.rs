@@ -29,7 +29,7 @@ use repeats::Repeats;
 use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher, BuildHasherDefault};
 use std::sync::Arc;
-use xxhash_rust::xxh3::xxh3_128_with_seed;
+use xxhash_rust::xxh3::{xxh3_64_with_seed, xxh3_128_with_seed};
 
 const OF_OPERATION: [CountedMetric; 2] = [
     ("traces_spanmetrics_calls_total", FamilyKind::Counter, "Spans by service, name, kind and status."),
@@ -169,12 +169,15 @@ struct OperationKey<'a> {
     kind: SpanKind,
     status: u8,
     is_request: bool,
+    /// Both are empty unless a gateway has sent the span.
+    route: &'a str,
+    outcome: &'a str,
 }
 
 impl OperationKey<'_> {
     /// A request that a proxy reports.
     fn proxied(name: &str, status: u8) -> OperationKey<'_> {
-        OperationKey { name, kind: SpanKind::Server, status, is_request: true }
+        OperationKey { name, kind: SpanKind::Server, status, is_request: true, route: "", outcome: "" }
     }
 }
 
@@ -262,7 +265,7 @@ impl Table {
             self.counting.lags.for_streams(hashes, &batch.stream, |row| end_time(batch, received, row), received);
         let available_bytes = self.growth_bytes_max.saturating_sub(self.bytes);
         let are_new = self.counted.repeats.note(batch, self.seed, available_bytes, received);
-        for row in (0..batch.len()).filter(|row| are_new[*row]) {
+        for row in (0..batch.len()).filter(|row| are_new[*row] && !spans.is_logged(*row)) {
             let stream = batch.stream[row] as usize;
             let span = CountedSpan::at(
                 spans,
@@ -297,7 +300,8 @@ impl Table {
         let [span_key, parent] = span.keys();
         let now = span.measured.received;
         let is_request = span.kind.is_request_as(parent.is_none() && span.service.proxy.is_none());
-        let key = OperationKey { name: span.name, kind: span.kind, status: span.status, is_request };
+        let [route, outcome] = span.spans.route_and_outcome(span.row);
+        let key = OperationKey { name: span.name, kind: span.kind, status: span.status, is_request, route, outcome };
         self.count_operation(span.service, key, &span.measured);
         if let Some(call) = span.spans.model_call(span.row) {
             self.count_tokens(span, &call);
@@ -369,7 +373,9 @@ impl Table {
             }
             ProxyRole::Outbound => Side { peer: upstream.or_else(|| span.spans.peer(span.row)), ..span.side() },
             ProxyRole::Gateway => {
-                self.count_operation(span.service, OperationKey::proxied(span.name, span.status), &span.measured);
+                let [route, outcome] = span.spans.route_and_outcome(span.row);
+                let key = OperationKey { route, outcome, ..OperationKey::proxied(span.name, span.status) };
+                self.count_operation(span.service, key, &span.measured);
                 Side { peer: upstream, ..span.side() }
             }
         };
@@ -445,7 +451,7 @@ impl Table {
         if self.count_operation_in(Tier::Named, service, key, measured).is_some() {
             return;
         }
-        let rest = OperationKey { name: OTHER, ..key };
+        let rest = OperationKey { name: OTHER, route: if key.route.is_empty() { "" } else { OTHER }, ..key };
         let now = measured.received;
         if let Some(count) = self.count_operation_in(Tier::Service, service, rest, measured) {
             return self.counting.shares.overflow(&service.label, "span_name", key.name, count, now);
@@ -466,7 +472,11 @@ impl Table {
         measured: &SpanMeasurement,
     ) -> Option<u32> {
         let facts = u32::from_le_bytes([key.kind.number(), key.status, key.is_request.into(), 0]);
-        let hash = xxh3_128_with_seed(key.name.as_bytes(), service.hash ^ u64::from(facts));
+        let mut seed = service.hash ^ u64::from(facts);
+        if !key.route.is_empty() {
+            seed = xxh3_64_with_seed(key.outcome.as_bytes(), xxh3_64_with_seed(key.route.as_bytes(), seed));
+        }
+        let hash = xxh3_128_with_seed(key.name.as_bytes(), seed);
         let positions = match self.counted.operations.get_mut(&hash) {
             Some(positions) => positions,
             None => {
@@ -490,7 +500,7 @@ impl Table {
         key: OperationKey<'_>,
         received: Timestamp,
     ) -> Option<[u32; 2]> {
-        let OperationKey { name, kind, status, is_request } = key;
+        let OperationKey { name, kind, status, is_request, route, outcome } = key;
         let kind = match kind {
             SpanKind::Unspecified => "SPAN_KIND_UNSPECIFIED",
             SpanKind::Internal => "SPAN_KIND_INTERNAL",
@@ -508,6 +518,8 @@ impl Table {
             (ENVIRONMENT_LABELS[0], &*service.environment),
             ("is_request", if is_request { "" } else { "false" }),
             ("k8s_namespace_name", &*service.id.k8s_namespace),
+            ("outcome", outcome),
+            ("route", route),
             ("service", &service.label),
             // This tells a service that is named `cart.api` from the service `cart` in the namespace `api`.
             ("service_name", if service.id.name.contains('.') { cut(&service.id.name, LABEL_BYTES_MAX) } else { "" }),

@@ -3,9 +3,10 @@
 use super::weight::Weight;
 use basics::TextHash;
 use engine::{TableReader, TableWriter};
+use model::gateway::{GATEWAY_KEY, OUTCOME_KEY, Outcome, ROUTE_KEY, RequestSource, UPSTREAM_KEY};
 use model::{
-    AddedAttribute, DecodedRecords, Environment, PEER_KEYS, PROXY_KEYS, PROXY_ROLE_KEY, Peer, PeerKind, ProxyFacts,
-    ProxyRole, ServiceId, SpanKind, SpanStatus, Stream, Value, ValueKind,
+    AddedAttribute, DecodedRecords, Environment, LOGGED_REQUEST, PEER_KEYS, PROXY_KEYS, PROXY_REFUSAL_KEY,
+    PROXY_ROLE_KEY, Peer, PeerKind, ProxyFacts, ProxyRole, ServiceId, SpanKind, SpanStatus, Stream, Value, ValueKind,
 };
 use std::collections::HashMap;
 use std::ops::Index;
@@ -37,7 +38,13 @@ pub struct SpanClass {
     pub facts: ProxyFacts,
     /// Why a client or producer span is not counted as a call; see [`AddedAttribute::Uncounted`].
     pub uncounted: Option<Box<str>>,
-    /// The attributes that `peer`, `facts` and `uncounted` come from.
+    /// How it was reported, if it is the span of a gateway.
+    pub gateway: Option<RequestSource>,
+    /// The route of a gateway's request or attempt.
+    pub route: Option<Box<str>>,
+    /// What has become of a gateway's request.
+    pub outcome: Option<Outcome>,
+    /// The attributes that the fields from `peer` on come from.
     attributes: Vec<(Box<str>, Box<str>)>,
     /// The numbers of its service's name and of its whole [`ServiceId`] among its [`Classes`].
     service_numbers: (usize, usize),
@@ -62,6 +69,9 @@ const IS_ERROR: u8 = 2;
 const HAS_NAME: u8 = 4;
 const HAS_WEIGHT: u8 = 8;
 const IS_NOT_FOUND: u8 = 16;
+
+/// The attributes that the class of a gateway's span has, whatever else it leaves out.
+pub const GATEWAY_KEYS: [&str; 4] = [ROUTE_KEY, OUTCOME_KEY, UPSTREAM_KEY, PROXY_REFUSAL_KEY];
 
 /// Names of services and values of attributes are cut to this length in a class. No host name is as long, and a sender
 /// could otherwise have one long name copied for each of its spans.
@@ -104,6 +114,12 @@ pub(super) fn write_span<'a, 'b>(
         key.number(span.weight.0);
     }
     key.text(span.name.unwrap_or("").as_bytes());
+    write_attributes(key, attributes);
+}
+
+/// Attributes that follow the middle of a key.
+#[inline]
+pub(super) fn write_attributes<'a, 'b>(key: &mut TableWriter, attributes: impl Iterator<Item = (&'a str, &'b str)>) {
     for (name, value) in attributes {
         key.text(name.as_bytes());
         key.text(cut(value));
@@ -115,10 +131,21 @@ impl SpanClass {
     /// gateways may be requests too; [`Calls`](super::Calls) finds those.
     pub fn is_request(&self) -> bool {
         match self.proxy {
+            _ if self.is_logged() => false,
             None => self.kind.is_request_as(self.is_root),
             Some(ProxyRole::Gateway) => !self.kind.is_call(),
             Some(ProxyRole::Inbound | ProxyRole::Outbound) => false,
         }
+    }
+
+    /// True for a gateway's span whose request was counted from the access log.
+    pub fn is_logged(&self) -> bool {
+        self.uncounted.as_deref() == Some(LOGGED_REQUEST)
+    }
+
+    /// The name of its operation: its route, or else its own name.
+    pub fn operation(&self) -> Option<&str> {
+        self.route.as_deref().or(self.name.as_deref())
     }
 
     /// True for the span of a request that a sidecar takes for its service.
@@ -152,14 +179,22 @@ impl SpanClass {
         self.attributes.iter().find(|(name, _)| **name == *key).map(|(_, value)| &**value)
     }
 
-    /// Its key with another name, and with or without what attributes tell.
+    /// Its key with another name, and with or without what attributes tell. That of a gateway keeps [`GATEWAY_KEYS`].
     pub(super) fn key_with(&self, name: Option<&str>, has_attributes: bool) -> Vec<u8> {
+        let is_of_gateway = |key: &str| {
+            self.gateway.is_some()
+                && (GATEWAY_KEYS.contains(&key) || [GATEWAY_KEY, AddedAttribute::Uncounted.key()].contains(&key))
+        };
+        self.key_of(name, has_attributes, &|key| has_attributes || is_of_gateway(key))
+    }
+
+    fn key_of(&self, name: Option<&str>, has_attributes: bool, is_kept: &dyn Fn(&str) -> bool) -> Vec<u8> {
         let SpanClass { ref service, proxy, kind, is_root, is_error, is_not_found, weight, ref attributes, .. } = *self;
         let mut key = TableWriter::default();
         write_sender(&mut key, service, proxy);
         let span = SpanFields { kind, is_root, is_error, is_not_found: is_not_found && has_attributes, weight, name };
-        let attributes = if has_attributes { &attributes[..] } else { &[] };
-        write_span(&mut key, span, attributes.iter().map(|(name, value)| (&**name, &**value)));
+        let attributes = attributes.iter().map(|(name, value)| (&**name, &**value));
+        write_span(&mut key, span, attributes.filter(|(name, _)| is_kept(name)));
         if let Some(environment) = &self.environment {
             write_environment(&mut key, environment);
         }
@@ -207,6 +242,9 @@ impl SpanClass {
             peer: Peer::named_by(&mut PEER_KEYS.map(|key| value_of(key).cloned())),
             facts: ProxyFacts::from_values(&PROXY_KEYS.map(|key| value_of(key).map_or("", |value| &**value))),
             uncounted: value_of(AddedAttribute::Uncounted.key()).cloned(),
+            gateway: value_of(GATEWAY_KEY).and_then(|name| RequestSource::named(name)),
+            route: value_of(ROUTE_KEY).cloned(),
+            outcome: value_of(OUTCOME_KEY).and_then(|name| Outcome::named(name)),
             attributes,
             service_numbers: (0, 0),
         })
@@ -333,9 +371,9 @@ impl Classes {
         &self.list[class as usize].1
     }
 
-    /// The number of the class that differs from this one only in having no name.
+    /// The number of the class that differs from this one only in having no name and no route.
     pub(super) fn without_name(&mut self, class: u32) -> u32 {
-        let key = self[class].key_with(None, true);
+        let key = self[class].key_of(None, true, &|key| key != ROUTE_KEY);
         self.number(&key).expect("the key was just written")
     }
 }

@@ -1,13 +1,16 @@
 //! Finds the class of each span of a batch.
 
 use super::ClassifiedRow;
-use super::class::{Classes, SpanClass, SpanFields, write_environment, write_sender, write_span};
+use super::class::{
+    Classes, GATEWAY_KEYS, SpanClass, SpanFields, write_attributes, write_environment, write_sender, write_span,
+};
 use super::weight::Weight;
 use crate::columns::{AddedColumn, RecordColumns, SpanView};
 use arrow_array::StringArray;
 use basics::TextHash;
 use engine::{AttributeColumn, Batch, RestColumn, TableWriter};
 use model::conventions::HTTP_STATUS;
+use model::gateway::{GATEWAY_KEY, RequestSource};
 use model::{AddedAttribute, PEER_KEYS, PROXY_KEYS, Peer, ProxyRole, SpanKind, SpanStatus, Stream, Value, ValueKind};
 use std::borrow::Cow;
 use std::collections::{HashMap, HashSet};
@@ -61,6 +64,7 @@ struct Sender {
     /// The end of their keys.
     key_end: Vec<u8>,
     proxy: Option<ProxyRole>,
+    gateway: Option<RequestSource>,
     /// It is a proxy, or Traefik, whose spans are otherwise like those of a service.
     passes_responses_on: bool,
     /// Keeps the address from being reused.
@@ -82,6 +86,8 @@ pub struct ClassColumns<'a> {
     trace_states: AddedColumn<'a>,
     span_names: Option<&'a StringArray>,
     attributes: Option<ClassAttributes<'a>>,
+    /// Only if the batch has spans of a gateway.
+    gateway: Option<GatewayAttributes<'a>>,
 }
 
 impl Classifier {
@@ -101,6 +107,7 @@ impl Classifier {
     pub fn read_columns<'a>(&self, columns: RecordColumns<'a>) -> Option<ClassColumns<'a>> {
         let spans = columns.spans()?;
         let batch = columns.batch();
+        let has_gateway = batch.streams().iter().any(|stream| stream.gateway().is_some());
         Some(ClassColumns {
             times: batch.times(),
             durations: spans.durations(),
@@ -112,6 +119,7 @@ impl Classifier {
             trace_states: spans.added(AddedAttribute::TraceState),
             span_names: self.has_names().then(|| columns.body()),
             attributes: self.detail.has_attributes.then(|| ClassAttributes::new(batch, spans)),
+            gateway: has_gateway.then(|| GatewayAttributes::new(batch, spans)),
         })
     }
 
@@ -153,7 +161,7 @@ impl Classifier {
             if span.is_error && span.kind.is_call() && sender.passes_responses_on {
                 span.is_not_found = attributes.as_ref().is_some_and(|attributes| attributes.is_not_found(row));
             }
-            write_class_key(sender, attributes.as_ref(), row, &mut key, span);
+            write_class_key(sender, columns, row, &mut key, span);
             if let Some(class) = classes.known(&key.0) {
                 return (row, class);
             }
@@ -162,7 +170,7 @@ impl Classifier {
                 && !is_frequent(names.entry(sender.key.clone()).or_default(), name, bytes)
             {
                 span.name = None;
-                write_class_key(sender, attributes.as_ref(), row, &mut key, span);
+                write_class_key(sender, columns, row, &mut key, span);
             }
             (row, classes.number(&key.0).expect("the key was just written"))
         });
@@ -173,16 +181,20 @@ impl Classifier {
 /// Overwrites `key` with the key of a span's class.
 fn write_class_key(
     sender: &Sender,
-    attributes: Option<&ClassAttributes<'_>>,
+    columns: &ClassColumns<'_>,
     row: usize,
     key: &mut TableWriter,
     span: SpanFields<'_>,
 ) {
     key.0.clear();
     key.0.extend_from_slice(&sender.key);
-    match attributes {
-        Some(attributes) => attributes.write(key, span, sender.proxy, row),
+    let gateway = sender.gateway.zip(columns.gateway.as_ref());
+    match &columns.attributes {
+        Some(attributes) => attributes.write(key, span, sender, row),
         None => write_span(key, span, std::iter::empty()),
+    }
+    if let Some((source, gateway)) = gateway {
+        gateway.write(key, source, row);
     }
     key.0.extend_from_slice(&sender.key_end);
 }
@@ -198,7 +210,14 @@ impl Sender {
         *bytes += (2 * ENTRY_BYTES + 3 * key.0.len() + key_end.0.len()) as u64;
         let passes_responses_on =
             proxy.is_some() || stream.scope_name.contains("traefik") || &*service.name == "traefik";
-        Sender { key: key.0, key_end: key_end.0, proxy, passes_responses_on, _stream: stream.clone() }
+        Sender {
+            key: key.0,
+            key_end: key_end.0,
+            proxy,
+            gateway: stream.gateway(),
+            passes_responses_on,
+            _stream: stream.clone(),
+        }
     }
 }
 
@@ -243,7 +262,8 @@ impl<'a> ClassAttributes<'a> {
 
     /// Writes the rest of a span's key, with the attributes that matter for its kind.
     #[inline]
-    fn write(&self, key: &mut TableWriter, span: SpanFields<'_>, proxy: Option<ProxyRole>, row: usize) {
+    fn write(&self, key: &mut TableWriter, span: SpanFields<'_>, sender: &Sender, row: usize) {
+        let proxy = sender.proxy;
         let has_peer = match proxy {
             None => span.kind.is_call() || span.kind == SpanKind::Consumer,
             Some(role) => role != ProxyRole::Inbound,
@@ -274,7 +294,47 @@ impl<'a> ClassAttributes<'a> {
         let mut values: [&str; KEYS] = std::array::from_fn(|number| &*found[number]);
         Peer::drop_particulars(values.first_chunk_mut().expect("the keys of peers come first"));
         let uncounted = self.uncounted.text(row).map(|reason| (AddedAttribute::Uncounted.key(), reason));
-        write_span(key, span, keys().zip(values).filter(|(_, value)| !value.is_empty()).chain(uncounted));
+        let attributes = keys().zip(values).filter(|(_, value)| !value.is_empty()).chain(uncounted);
+        let is_written_later = |key: &str| GATEWAY_KEYS.contains(&key) || key == AddedAttribute::Uncounted.key();
+        write_span(key, span, attributes.filter(|(key, _)| sender.gateway.is_none() || !is_written_later(key)));
+    }
+}
+
+/// The columns of a batch that hold [`GATEWAY_KEYS`].
+struct GatewayAttributes<'a> {
+    /// Each with the number of its key.
+    typed: Vec<(usize, AttributeColumn<'a>)>,
+    rest: RestColumn<'a>,
+    uncounted: AddedColumn<'a>,
+}
+
+impl<'a> GatewayAttributes<'a> {
+    fn new(batch: &'a Batch, spans: SpanView<'a>) -> GatewayAttributes<'a> {
+        let mut typed = Vec::new();
+        for (number, key) in GATEWAY_KEYS.into_iter().enumerate() {
+            typed.extend(batch.attribute_columns(key).map(|column| (number, column)));
+        }
+        GatewayAttributes { typed, rest: batch.rest(), uncounted: spans.added(AddedAttribute::Uncounted) }
+    }
+
+    /// Appends the attributes of a gateway's span to its key.
+    fn write(&self, key: &mut TableWriter, source: RequestSource, row: usize) {
+        let mut values = [""; GATEWAY_KEYS.len()];
+        for (number, column) in &self.typed {
+            if let AttributeColumn::Str(texts) = column
+                && column.is_present(row)
+            {
+                values[*number] = texts.value(row);
+            }
+        }
+        for entry in self.rest.entries(row).filter(|entry| self.rest.kind(*entry) == ValueKind::Str) {
+            if let Some(number) = GATEWAY_KEYS.iter().position(|key| *key == self.rest.key(entry)) {
+                values[number] = self.rest.text(entry);
+            }
+        }
+        let uncounted = self.uncounted.text(row).map(|reason| (AddedAttribute::Uncounted.key(), reason));
+        let attributes = GATEWAY_KEYS.into_iter().zip(values).filter(|(_, value)| !value.is_empty());
+        write_attributes(key, attributes.chain([(GATEWAY_KEY, source.name())]).chain(uncounted));
     }
 }
 

@@ -3,9 +3,10 @@
 use crate::calls::{Service, SpanKey, key_of};
 use crate::labels::cut;
 use crate::limits::{LABEL_BYTES_MAX, LINKS_MAX};
+use model::gateway::{OUTCOME_KEY, ROUTE_KEY};
 use model::{
-    AddedAttribute, AddedAttributes, DecodedRecords, ModelCall, ModelCallReader, PEER_KEYS, PROXY_KEYS, Peer,
-    ProxyFacts, ProxyRole, SpanId, SpanKind, TraceId, Value, ValueKind, sampling_weight,
+    AddedAttribute, AddedAttributes, DecodedRecords, LOGGED_REQUEST, ModelCall, ModelCallReader, PEER_KEYS, PROXY_KEYS,
+    Peer, ProxyFacts, ProxyRole, SpanId, SpanKind, TraceId, Value, ValueKind, sampling_weight,
 };
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -17,6 +18,8 @@ pub(super) struct SpanReader<'a> {
     peer_keys: Vec<Option<usize>>,
     /// The same among [`PROXY_KEYS`].
     proxy_keys: Vec<Option<usize>>,
+    /// The same for the route and the outcome; empty if no gateway has sent any of the spans.
+    gateway_keys: Vec<Option<usize>>,
     /// The number of the key that all spans of Linkerd have.
     direction_key: Option<usize>,
     /// The server spans of proxies, each with its stream.
@@ -29,11 +32,13 @@ impl<'a> SpanReader<'a> {
     pub(super) fn new(batch: &'a DecodedRecords, services: &[Arc<Service>]) -> SpanReader<'a> {
         let keys = &batch.attributes.keys;
         let numbers = |known: &[&str]| keys.iter().map(|key| known.iter().position(|known| *known == &**key)).collect();
+        let has_gateway = batch.streams.iter().any(|stream| stream.gateway().is_some());
         SpanReader {
             batch,
             models: ModelCallReader::new(&batch.attributes),
             peer_keys: numbers(&PEER_KEYS),
             proxy_keys: numbers(&PROXY_KEYS),
+            gateway_keys: if has_gateway { numbers(&[ROUTE_KEY, OUTCOME_KEY]) } else { Vec::new() },
             direction_key: keys.iter().position(|key| &**key == "direction"),
             proxy_servers: (0..batch.len())
                 .filter(|row: &usize| {
@@ -113,6 +118,18 @@ impl<'a> SpanReader<'a> {
         let rows = &self.batch.attributes;
         let from_end = added.iter().skip_while(|other| *other != wanted).count();
         Some(rows.text.get(rows.entries(row).nth_back(from_end - 1)?))
+    }
+
+    /// The route and the outcome of a gateway's span; empty for any other.
+    #[inline]
+    pub(super) fn route_and_outcome(&self, row: usize) -> [&'a str; 2] {
+        if self.gateway_keys.is_empty() { [""; 2] } else { self.texts(row, &self.gateway_keys) }
+    }
+
+    /// True for a gateway's span whose request was counted from the access log.
+    #[inline]
+    pub(super) fn is_logged(&self, row: usize) -> bool {
+        self.added(row, AddedAttribute::Uncounted) == Some(LOGGED_REQUEST)
     }
 
     pub(super) fn proxy_facts(&self, row: usize) -> ProxyFacts {
