@@ -95,6 +95,7 @@ pub(super) const CRATES: &[Placement] = &[
     no_io("filter", Query),
     no_io("executor", Query),
     no_io("insights", Query),
+    no_io("measurements", Query),
     no_io("infrastructure", Query),
     no_io("runtimes", Query),
     no_io("findings", Query),

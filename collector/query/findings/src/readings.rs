@@ -1,8 +1,9 @@
-//! Finds faults in metrics: CPU and memory against their limits, [`runtimes`] and pools, the state of queues, and targets that are down.
+//! Finds faults in metrics: CPU and memory against their limits, runtimes and pools, the state of queues, and targets that are down.
 //!
-//! Each reading is a PromQL query, which its finding carries. docs/reference/findings.md lists the metrics.
+//! Each reading is a PromQL query, which its finding carries. The crate `measurements` knows the metrics.
 
-mod runtimes;
+mod reader;
+mod services;
 
 use crate::context::FindingsContext;
 use crate::evidence::Evidence;
@@ -14,58 +15,40 @@ use crate::related::RelatedFinding;
 use crate::sources::FindingsSources;
 use basics::Timestamp;
 use executor::QueryError;
-use infrastructure::{Measurement, Sender};
 use insights::NodeKind;
 use insights::grid::CELLS;
 use insights::query_text::for_service;
-use model::{LabelSet, SeriesSource, Value};
-use promql::{Engine, PromqlError, Query, Settings, Steps};
+use measurements::{Measurement, Subject};
+use reader::{Grouping, Reader, Series, Shares};
+use services::Services;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
-/// In the queries, `$` stands for further matchers. For each instance the first query that has it counts.
-const CPU_SHARES: [&str; 2] = [
-    r#"{__name__=~"k8s_container_cpu_limit_utilization(_ratio)?"$}"#,
-    r#"{__name__=~"k8s_pod_cpu_limit_utilization(_ratio)?"$}"#,
+/// The findings about a runtime, each with its measurement.
+const OF_RUNTIMES: [(FaultKind, Measurement); 6] = [
+    (FaultKind::Heap, Measurement::HeapAfterGc),
+    (FaultKind::Gc, Measurement::GcTime),
+    (FaultKind::Pool, Measurement::PoolWaiting),
+    (FaultKind::Threads, Measurement::Threads),
+    (FaultKind::Workers, Measurement::Workers),
+    (FaultKind::Breaker, Measurement::BreakerOpen),
 ];
-/// The limits that Kubernetes reports are in the table of measurements, and come before these.
-const CPU_LIMITS: [&str; 1] =
-    [r#"container_spec_cpu_quota{container!="POD"$} / container_spec_cpu_period{container!="POD"$}"#];
-const CPU_SECONDS: [&str; 6] = [
-    "container_cpu_usage_seconds_total",
-    "container_cpu_time_seconds_total",
-    "process_cpu_time_seconds_total",
-    "process_cpu_seconds_total",
-    "jvm_cpu_time_seconds_total",
-    "dotnet_process_cpu_time_seconds_total",
+/// The same for queues.
+const OF_QUEUES: [(FaultKind, Measurement); 3] = [
+    (FaultKind::Backlog, Measurement::Backlog),
+    (FaultKind::DeadLetters, Measurement::DeadLetters),
+    (FaultKind::Unsettled, Measurement::Unsettled),
 ];
-const CPU_CORES: [&str; 2] =
-    [r#"{__name__=~"container_cpu_usage(_cpu)?"$}"#, r#"{__name__=~"k8s_pod_cpu_usage(_cpu)?"$}"#];
-const MEMORY_SHARES: [&str; 1] = [r#"{__name__=~"k8s_container_memory_limit_utilization(_ratio)?"$}"#];
-const MEMORY_LIMITS: [&str; 2] =
-    [r#"container_spec_memory_limit_bytes{container!="POD"$}"#, r#"{__name__="container_memory_usage_limit_bytes"$}"#];
-/// A container's usage includes the page cache, which fills any limit, so only its working set counts.
-const MEMORY_BYTES: [&str; 4] = [
-    r#"container_memory_working_set_bytes{container!="POD"$}"#,
-    r#"{__name__="k8s_pod_memory_working_set_bytes"$}"#,
-    r#"{__name__="process_memory_usage_bytes"$}"#,
-    r#"{__name__="process_resident_memory_bytes"$}"#,
-];
-/// Each with the labels of its consumer and of its queue.
-const BACKLOGS: [(&str, &str, &str); 4] = [
-    (r#"max by (subscription, topic) ({__name__="outrigger_queue_depth_messages"$})"#, "subscription", "topic"),
-    (r#"max by (queue, vhost) (rabbitmq_queue_messages_ready{queue!=""$})"#, "queue", "queue"),
-    (r#"sum by (consumergroup, topic) ({__name__="kafka_consumergroup_lag"$})"#, "consumergroup", "topic"),
-    (r#"sum by (group, topic) ({__name__="kafka_consumer_group_lag_ratio"$})"#, "group", "topic"),
-];
-/// The new dead letters of two minutes, which is long enough for two checks to see one.
-const DEAD_LETTERS: &str = r#"sum by (subscription, topic) ({__name__="outrigger_queue_dead_lettered_messages_total"$} - {__name__="outrigger_queue_dead_lettered_messages_total"$} offset 2m)"#;
-/// The redeliveries of a minute in which no message was acknowledged.
-const UNSETTLED: &str = r#"round(sum by (subscription, topic) (increase({__name__="outrigger_queue_redelivered_messages_total"$}[1m]))) * (sum by (subscription, topic) (increase({__name__="outrigger_queue_done_messages_total"$}[1m])) == bool 0)"#;
-const UP: &str = r#"min by (job, instance, node) ({__name__="up"$})"#;
-/// The labels that tell instances apart.
-const INSTANCE: [&str; 8] =
-    ["job", "instance", "namespace", "pod", "container", "k8s_namespace_name", "k8s_pod_name", "k8s_container_name"];
+const CPU: Shares = Shares {
+    shares: Measurement::CpuShare,
+    usages: [Measurement::ContainerCpu, Measurement::PodCpu, Measurement::Cpu],
+    limits: [Measurement::ContainerCpuLimit, Measurement::CpuLimit],
+};
+const MEMORY: Shares = Shares {
+    shares: Measurement::MemoryShare,
+    usages: [Measurement::ContainerMemory, Measurement::PodMemory, Measurement::Memory],
+    limits: [Measurement::ContainerMemoryLimit, Measurement::MemoryLimit],
+};
 
 /// CPU is a finding from this share of the limit, and this many times the usual share. Throttling begins well below the limit.
 const CPU_SHARE_MIN: f64 = 0.5;
@@ -93,8 +76,6 @@ const INSTANCE_LOOKBACK_MS: i64 = 100_000;
 const DOWN_LASTS: Duration = Duration::from_secs(30);
 /// Values from which the usual one is taken, at least.
 const USUAL_VALUES_MIN: usize = 4;
-/// The shortest step of a query.
-const STEP_MS_MIN: i64 = 15_000;
 /// Most other instances that a finding names.
 const NAMED_MAX: usize = 30;
 
@@ -102,7 +83,7 @@ const NAMED_MAX: usize = 30;
 pub(crate) struct Reading {
     kind: FaultKind,
     service: Box<str>,
-    /// The instance or the queue.
+    /// The instance, the circuit breaker or the queue.
     subject: Box<str>,
     /// The node of a scraped target; empty if its labels name none.
     node: Box<str>,
@@ -118,19 +99,6 @@ pub(crate) struct Readings {
     pub(crate) platform: Platform,
 }
 
-/// A series that a query with `$` has found.
-struct Series {
-    labels: LabelSet,
-    query: String,
-    points: Vec<(i64, f64)>,
-}
-
-struct Reader<'a> {
-    context: &'a FindingsContext<'a>,
-    metrics: &'a dyn SeriesSource,
-    settings: Settings,
-}
-
 impl Readings {
     /// Without the readings of a query that fails.
     pub(crate) fn read(
@@ -138,60 +106,40 @@ impl Readings {
         sources: FindingsSources<'_>,
     ) -> Result<Readings, QueryError> {
         let Some(metrics) = sources.metrics else { return Ok(Readings::default()) };
-        let reader = Reader { context, metrics, settings: Settings::default() };
-        let mut all = Vec::new();
-        let seconds = CPU_SECONDS.map(|name| {
-            let counter = format!(r#"{name}{{container!="POD", state!~"wait|idle", cpu_mode!="iowait"$}}"#);
-            // The second rate is for counters that come only once a minute.
-            format!("sum without (cpu, state, type, cpu_mode, process_cpu_state) (rate({counter}[1m]) or irate({counter}[3m]))")
-        });
-        let cores: Vec<&str> = CPU_CORES.into_iter().chain(seconds.iter().map(String::as_str)).collect();
-        let cpu = reader.shares(&CPU_SHARES, &cores, &limit_templates(Measurement::ContainerCpuLimit, &CPU_LIMITS));
-        let memory = reader.shares(
-            &MEMORY_SHARES,
-            &MEMORY_BYTES,
-            &limit_templates(Measurement::ContainerMemoryLimit, &MEMORY_LIMITS),
-        );
-        let mut by_kind = vec![(FaultKind::Cpu, cpu), (FaultKind::Memory, memory)];
-        let runtime_reader =
-            Reader { settings: Settings { lookback_ms: INSTANCE_LOOKBACK_MS, ..Settings::default() }, ..reader };
-        for (kind, queries) in runtimes::queries() {
-            let queries: Vec<&str> = queries.iter().map(String::as_str).collect();
-            by_kind.push((kind, runtime_reader.by_instance(&queries, 2 * CELLS)));
+        let mut reader = Reader::new(context, metrics);
+        if sources.spans.has_external() {
+            reader.look_up(&read_measurements());
         }
-        let services = Services::new(context, sources, by_kind.iter().any(|(_, series)| !series.is_empty()));
-        for (kind, shares) in by_kind {
-            for Series { labels, query, points } in shares {
-                let subject = ["pod", "k8s_pod_name", "instance", "job"]
-                    .map(|name| labels.get(name))
-                    .into_iter()
-                    .find(|value| !value.is_empty());
-                all.extend(services.named_by(&labels).map(|service| Reading {
-                    kind,
-                    service,
-                    subject: subject.unwrap_or("").into(),
-                    node: Box::default(),
-                    query,
-                    points,
-                }));
+        let mut by_kind = vec![(FaultKind::Cpu, reader.shares(&CPU)), (FaultKind::Memory, reader.shares(&MEMORY))];
+        let mut all = Vec::new();
+        for (kind, measurement) in OF_QUEUES {
+            for series in reader.all_series(measurement, 4 * CELLS) {
+                let Subject::Consumer(consumer) = series.source.subject else { continue };
+                let queue = series.labels.get(series.source.detail_label()).into();
+                all.push(Reading::new(kind, series.labels.get(consumer).into(), queue, series));
             }
         }
-        let backlogs = BACKLOGS.map(|(template, consumer, queue)| (FaultKind::Backlog, template, consumer, queue));
-        let deliveries = [
-            (FaultKind::DeadLetters, DEAD_LETTERS, "subscription", "topic"),
-            (FaultKind::Unsettled, UNSETTLED, "subscription", "topic"),
-        ];
-        for (kind, template, consumer, queue) in backlogs.into_iter().chain(deliveries) {
-            all.extend(reader.series(template, 4 * CELLS).into_iter().map(|Series { labels, query, points }| {
-                let service = labels.get(consumer).into();
-                Reading { kind, service, subject: labels.get(queue).into(), node: Box::default(), query, points }
-            }));
+        reader.settings.lookback_ms = INSTANCE_LOOKBACK_MS;
+        for (kind, measurement) in OF_RUNTIMES {
+            // An instance's pools count as one, but a breaker is named.
+            let grouping = if kind == FaultKind::Breaker { Grouping::Detail } else { Grouping::Instance };
+            by_kind.push((kind, reader.by_instance(&[measurement], grouping, 2 * CELLS)));
         }
-        all.extend(runtime_reader.series(UP, 2 * CELLS).into_iter().map(|Series { labels, query, points }| {
-            let service = labels.get("job").rsplit('/').next().unwrap_or("").into();
-            let node = labels.get("node").into();
-            Reading { kind: FaultKind::Down, service, subject: labels.get("instance").into(), node, query, points }
-        }));
+        let services = Services::new(context, sources, by_kind.iter().any(|(_, series)| !series.is_empty()));
+        for (kind, found) in by_kind {
+            for series in found {
+                let Some(service) = services.named_by(&series.labels) else { continue };
+                let labels = [series.source.detail_label(), "pod", "k8s_pod_name", "instance", "job"];
+                let subject = labels.into_iter().map(|name| series.labels.get(name)).find(|value| !value.is_empty());
+                all.push(Reading::new(kind, service, subject.unwrap_or("").into(), series));
+            }
+        }
+        for series in reader.all_series(Measurement::Up, 2 * CELLS) {
+            let service = series.labels.get("job").rsplit('/').next().unwrap_or("").into();
+            let node = series.labels.get("node").into();
+            let target = series.labels.get("instance").into();
+            all.push(Reading { node, ..Reading::new(FaultKind::Down, service, target, series) });
+        }
         let down =
             all.iter().filter(|reading| !reading.node.is_empty() && reading.points.iter().any(|(_, up)| *up == 0.0));
         let down_nodes: Vec<&str> = down.map(|reading| &*reading.node).collect();
@@ -309,14 +257,16 @@ impl Readings {
     }
 }
 
-/// The queries for a limit: those for the state of a cluster, and then those for containers anywhere.
-fn limit_templates(measurement: Measurement, of_containers: &[&str]) -> Vec<String> {
-    let sources = measurement.sources().filter(|source| source.sender != Sender::Cadvisor);
-    let of_cluster = sources.map(|source| match source.query(&[]).strip_suffix('}') {
-        Some(open) => format!("{open}$}}"),
-        None => format!("{{__name__={:?}$}}", source.metric),
-    });
-    of_cluster.chain(of_containers.iter().map(|template| (*template).to_owned())).collect()
+/// All that findings read.
+fn read_measurements() -> Vec<Measurement> {
+    let mut all = vec![Measurement::Up];
+    for ways in [CPU, MEMORY] {
+        all.push(ways.shares);
+        all.extend(ways.usages);
+        all.extend(ways.limits);
+    }
+    all.extend(OF_RUNTIMES.into_iter().chain(OF_QUEUES).map(|(_, measurement)| measurement));
+    all
 }
 
 fn is_of_instance(kind: FaultKind) -> bool {
@@ -361,6 +311,7 @@ fn is_bad(kind: FaultKind, value: f64, usual: f64, bar: Bar) -> bool {
         FaultKind::Threads => from((usual + MORE_THREADS_MIN).max(usual * TIMES_MORE)),
         FaultKind::Unsettled => from(UNSETTLED_MIN.max(usual * TIMES_MORE)),
         FaultKind::Backlog => from((usual + BACKLOG_MIN).max(usual * 2.0)),
+        FaultKind::Breaker => value > 0.0,
         FaultKind::Down => value == 0.0 && usual > 0.0,
         FaultKind::Failure
         | FaultKind::Delay
@@ -375,6 +326,10 @@ fn is_bad(kind: FaultKind, value: f64, usual: f64, bar: Bar) -> bool {
 }
 
 impl Reading {
+    fn new(kind: FaultKind, service: Box<str>, subject: Box<str>, series: Series) -> Reading {
+        Reading { kind, service, subject, node: Box::default(), query: series.query, points: series.points }
+    }
+
     /// The value of the first part of the time, so that neither a long fault nor a leak becomes the norm.
     fn usual(&self) -> Option<f64> {
         let first = self.points.get(..(self.points.len() / 4).max(USUAL_VALUES_MIN))?;
@@ -410,6 +365,8 @@ impl Reading {
             }
             // Memory that fills again and again is a leak with restarts, not a scheduled job.
             FaultKind::Memory | FaultKind::Heap => true,
+            // A breaker that opens again and again is no scheduled job either.
+            FaultKind::Breaker => end.since(since) >= RUNTIME_LASTS,
             _ if kind == FaultKind::Gc || kind.is_congestion() => !recurs && end.since(since) >= RUNTIME_LASTS,
             _ => !recurs,
         };
@@ -450,173 +407,4 @@ fn is_raised(kind: FaultKind, usual: f64, value: f64) -> bool {
 /// Returns the highest value, and at least 0.
 fn peak(points: &[(i64, f64)]) -> f64 {
     points.iter().map(|(_, value)| *value).fold(0.0, f64::max)
-}
-
-impl Reader<'_> {
-    /// The series of a query over the examined time, in about `steps` steps and at its end. The steps are the same in each look,
-    /// so that the start of a finding does not move.
-    fn series(&self, template: &str, steps: usize) -> Vec<Series> {
-        let start = self.context.compared_from;
-        let end = self.context.request.range.end.min(self.context.guard.now());
-        let first_ms = start.as_millis();
-        let last_ms = end.as_millis();
-        let step_ms =
-            ((last_ms - first_ms) / i64::try_from(steps).unwrap_or(1) + STEP_MS_MIN / 2) / STEP_MS_MIN * STEP_MS_MIN;
-        let step_ms = step_ms.max(STEP_MS_MIN);
-        let watch = self.context.guard.for_series();
-        let engine = Engine { source: self.metrics, watch: &watch, workers: &watch, settings: &self.settings };
-        // Steps are aligned to multiples of their length, so the last one may be nearly a step old. A second evaluation
-        // adds the value at the end of the range.
-        let first_ms = (first_ms.div_euclid(step_ms) * step_ms).min(last_ms);
-        let mut all = evaluate_range(self.context, &engine, template, Steps { first_ms, last_ms, step_ms });
-        let latest = if all.is_empty() || last_ms % step_ms == 0 {
-            Vec::new()
-        } else {
-            evaluate_range(self.context, &engine, template, Steps { first_ms: last_ms, last_ms, step_ms })
-        };
-        let latest: HashMap<LabelSet, f64> =
-            latest.into_iter().filter_map(|series| Some((series.labels, *series.samples.values.first()?))).collect();
-        for series in &mut all {
-            if let Some(value) = latest.get(&series.labels) {
-                series.samples.push(last_ms, *value);
-            }
-        }
-        all.into_iter()
-            .map(|promql::Series { labels, samples }| {
-                let matchers: String = labels.iter().map(|(name, value)| format!(", {name}={value:?}")).collect();
-                let points =
-                    samples.times_ms.into_iter().zip(samples.values).filter(|(_, value)| value.is_finite()).collect();
-                Series { query: template.replace('$', &matchers), labels, points }
-            })
-            .collect()
-    }
-
-    /// One series for each instance, from the first query that has it.
-    fn by_instance(&self, templates: &[&str], steps: usize) -> Vec<Series> {
-        let mut all: Vec<Series> = Vec::new();
-        for template in templates {
-            let known: std::collections::HashSet<Instance> =
-                all.iter().map(|series| instance_from_labels(&series.labels).0).collect();
-            let found = self.series(&format!("max by ({}) ({template})", INSTANCE.join(", ")), steps);
-            all.extend(found.into_iter().filter(|series| !known.contains(&instance_from_labels(&series.labels).0)));
-        }
-        all
-    }
-
-    /// The share of its limit that each instance uses. Exporters give usage and limits different labels, so they are paired here.
-    fn shares(&self, shares: &[&str], usages: &[&str], limits: &[String]) -> Vec<Series> {
-        let mut all = self.by_instance(shares, CELLS);
-        let limits = self.by_instance(&Vec::from_iter(limits.iter().map(String::as_str)), CELLS);
-        let mut by_instance: HashMap<Instance, Vec<&Series>> = HashMap::new();
-        for limit in &limits {
-            by_instance.entry(instance_from_labels(&limit.labels).0).or_default().push(limit);
-        }
-        for series in &all {
-            by_instance.remove(&instance_from_labels(&series.labels).0);
-        }
-        for usage in if by_instance.is_empty() { Vec::new() } else { self.by_instance(usages, CELLS) } {
-            let (instance, container) = instance_from_labels(&usage.labels);
-            let instance_limits = by_instance.get(&instance).into_iter().flatten();
-            // A limit applies if it is for the same container, or if either series names no container. Of several
-            // limits the highest is used, so that the share is not overstated.
-            let instance_limits = instance_limits.filter(|limit| {
-                [container.as_str(), ""].contains(&instance_from_labels(&limit.labels).1.as_str())
-                    || container.is_empty()
-            });
-            let Some(limit) = instance_limits
-                .copied()
-                .max_by(|left, right| latest_value(left).total_cmp(&latest_value(right)))
-                .filter(|limit| latest_value(limit) > 0.0)
-            else {
-                continue;
-            };
-            let points = usage
-                .points
-                .iter()
-                .map(|(time_ms, value)| (*time_ms, value / latest_value(limit)))
-                .filter(|(_, share)| share.is_finite())
-                .collect();
-            all.push(Series {
-                query: format!("{} / {}", usage.query, latest_value(limit)),
-                points,
-                labels: usage.labels,
-            });
-        }
-        all
-    }
-}
-
-/// Returns the last value of a series, or 0 if it is empty.
-fn latest_value(series: &Series) -> f64 {
-    series.points.last().map_or(0.0, |(_, value)| *value)
-}
-
-/// Evaluates a query template over a range. A failed query gives no series.
-fn evaluate_range(
-    context: &FindingsContext<'_>,
-    engine: &Engine<'_>,
-    template: &str,
-    steps: Steps,
-) -> Vec<promql::Series> {
-    let found = Query::parse(&template.replace('$', "")).and_then(|query| engine.range(&query, steps));
-    if matches!(found, Err(PromqlError::Stopped(_))) {
-        context.note_unread_metric();
-    }
-    let Ok(promql::Value::Matrix(all)) = found.map(|output| output.value) else { return Vec::new() };
-    all
-}
-
-/// A namespace and a pod, or else a job and an instance.
-type Instance = [String; 2];
-
-/// Also returns the container.
-fn instance_from_labels(labels: &LabelSet) -> (Instance, String) {
-    let of_pods = [["namespace", "pod"], ["k8s_namespace_name", "k8s_pod_name"]];
-    let names = of_pods.into_iter().find(|[_, pod]| !labels.get(pod).is_empty()).unwrap_or(["job", "instance"]);
-    let container =
-        Some(labels.get("container")).filter(|name| !name.is_empty()).unwrap_or(labels.get("k8s_container_name"));
-    (names.map(|name| labels.get(name).to_owned()), container.to_owned())
-}
-
-/// The services that send logs or spans. The CPU and memory of other workloads are no findings.
-#[derive(Default)]
-struct Services {
-    /// By their names, and by the names of their pods and instances.
-    by_name: HashMap<Box<str>, Box<str>>,
-    by_instance: HashMap<Box<str>, Box<str>>,
-}
-
-impl Services {
-    fn new(context: &FindingsContext<'_>, sources: FindingsSources<'_>, is_needed: bool) -> Services {
-        let mut services = Services::default();
-        if is_needed {
-            for snapshot in [sources.logs, sources.spans] {
-                insights::for_each_stream(snapshot, context.window(), context.guard, &mut |stream| {
-                    if stream.is_of_events() {
-                        return;
-                    }
-                    let id = stream.service_id();
-                    let label = context.names.label(&id);
-                    for key in ["k8s.pod.name", "service.instance.id"] {
-                        if let Some(Value::Str(instance)) = stream.attribute(key) {
-                            services.by_instance.insert(instance.clone(), label.clone());
-                        }
-                    }
-                    services.by_name.insert(id.name, label);
-                });
-            }
-        }
-        services
-    }
-
-    fn named_by(&self, labels: &LabelSet) -> Option<Box<str>> {
-        let job = labels.get("job").rsplit('/').next().unwrap_or("");
-        let pod = labels.value("pod").or_else(|| labels.value("k8s_pod_name")).map_or("", |pod| pod);
-        // A pod is named after its workload: `cart-5d8f-x2x7q`.
-        let workloads = pod.rmatch_indices('-').map(|(at, _)| &pod[..at]);
-        let container = instance_from_labels(labels).1;
-        let by_name = [job, &container].into_iter().chain(workloads).find_map(|name| self.by_name.get(name));
-        let by_pod = self.by_instance.get(pod);
-        by_pod.or(by_name).or_else(|| self.by_instance.get(labels.get("instance"))).cloned()
-    }
 }

@@ -1,8 +1,8 @@
 //! Writes the PromQL for the charts of a host, a workload or some pods, under the names and labels that their series have.
 
-use crate::measurement::{Detail, Measurement, Source, Subject};
 use crate::object::{container_labels, label_in, name_labels, namespace_labels, quoted, scope_matchers};
 use crate::timeline::Timeline;
+use measurements::{Detail, Measurement, Source, Subject};
 use std::collections::BTreeSet;
 
 /// The charts, each with its unit and its measurements.
@@ -75,7 +75,7 @@ pub(crate) fn charts(timelines: &[&Timeline], successors: Option<&str>) -> Vec<C
 
 fn add(groups: &mut Vec<Group>, timeline: &Timeline) {
     let Timeline { source, labels, .. } = timeline;
-    let vocabulary = source.sender.vocabulary();
+    let vocabulary = source.sender().vocabulary;
     let scope = scope_matchers(source, labels);
     let name_label = label_in(labels, name_labels(source.subject, vocabulary));
     let name = name_label.map(|label| labels.get(label).to_owned());

@@ -5,7 +5,6 @@
 //! Start at [`Inspection::new`].
 
 use crate::limits::{INSPECTED_MS_MAX, LEAD_MS, LOOKBACK_MS};
-use crate::measurement::{Measurement, Role};
 use crate::object::{Key, Name, ObjectId, ObjectKind, node_of};
 use crate::owners::Owners;
 use crate::problem::{Facts, LOOP_RESTARTS, ProblemKind};
@@ -13,6 +12,7 @@ use crate::reader::{ALL, Choice, Metrics, Reader, Readings};
 use crate::restarts::{Rise, rises, whole};
 use crate::timeline::{Stretch, Timeline};
 use basics::Timestamp;
+use measurements::{Measurement, Role};
 use model::{SeriesError, TimeRange};
 use std::collections::{BTreeMap, HashSet};
 
@@ -163,7 +163,7 @@ impl<'a> Inspection<'a> {
     fn is_new_pod(&self, pod: &ObjectId, series: &Timeline) -> bool {
         let first_ms = series.extent().first_ms;
         let is_earlier =
-            |other: &&Timeline| other.source.sender == series.source.sender && other.extent().first_ms < first_ms;
+            |other: &&Timeline| other.source.sender() == series.source.sender() && other.extent().first_ms < first_ms;
         let was_pending = self.pending.get(pod).filter(is_earlier).is_some_and(|pending| pending.runs[0].value >= 1.0);
         let workload = self.desired.get(&self.owners.of_pod(pod, &series.labels)).filter(is_earlier);
         was_pending || workload.is_some_and(|workload| workload.extent().first_ms + 2 * series.interval_ms < first_ms)

@@ -5,7 +5,6 @@
 use crate::charts::{Chart, charts};
 use crate::inspection::{Inspection, Placements, to_stretch};
 use crate::limits::{CHARTED_PODS_MAX, DETAILED_PODS_MAX, LOOKBACK_MS, SILENT_LISTED_MS};
-use crate::measurement::{Measurement, Source};
 use crate::object::{Key, ObjectId, ObjectKind, node_of};
 use crate::pods::{Pod, PodState, Usage};
 use crate::problem::{Certainty, Problem};
@@ -14,6 +13,7 @@ use crate::restarts::whole;
 use crate::services::Services;
 use crate::successors::successors_pattern;
 use crate::timeline::{Stretch, Timeline};
+use measurements::{Measurement, Source};
 use model::{LabelSet, SeriesError, TimeRange};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashSet};

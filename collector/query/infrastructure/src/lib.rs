@@ -1,7 +1,7 @@
 //! Hosts, and the workloads and pods of Kubernetes: how they are doing, and what is wrong with them.
 //!
-//! Everything here comes from metrics, in the vocabulary of OpenTelemetry or of Prometheus. [`Measurement`] is the one table
-//! that knows their names.
+//! Everything here comes from metrics, in the vocabulary of OpenTelemetry or of Prometheus. The crate `measurements`
+//! knows their names.
 //!
 //! Always true:
 //! - a fault needs no baseline, and no spans;
@@ -15,7 +15,6 @@ mod detection;
 mod inspection;
 mod inventory;
 mod limits;
-mod measurement;
 mod object;
 mod owners;
 mod pods;
@@ -29,7 +28,6 @@ mod timeline;
 pub use charts::{Chart, ChartQuery};
 pub use inspection::Inspection;
 pub use inventory::{Details, Disk, Host, Inventory, Target, Workload};
-pub use measurement::{Measurement, Sender, Source, Vocabulary};
 pub use object::{ObjectId, ObjectKind};
 pub use pods::{Container, Pod, PodState, Restart, Usage};
 pub use problem::{Certainty, Facts, Problem, ProblemKind};

@@ -2,7 +2,7 @@
 //!
 //! Start at [`Key::new`].
 
-use crate::measurement::{Detail, Source, Subject, Vocabulary};
+use measurements::{Detail, Source, Subject, Vocabulary};
 use model::LabelSet;
 use std::collections::HashMap;
 use std::sync::{Arc, LazyLock};
@@ -113,7 +113,7 @@ impl From<ObjectId> for Key {
 impl Key {
     /// `None` for a series that names no object, such as that of a container outside Kubernetes.
     pub(crate) fn new(source: &Source, labels: &LabelSet, hosts: &HostNames) -> Option<Key> {
-        let vocabulary = source.sender.vocabulary();
+        let vocabulary = source.sender().vocabulary;
         let cluster = first_value(labels, &["k8s_cluster_name", "cluster"]);
         let object = if source.subject == Subject::Host {
             let name = hosts.name_of(vocabulary, labels)?;
@@ -123,10 +123,13 @@ impl Key {
             let name = labels.value(label_in(labels, name_labels(source.subject, vocabulary))?)?.clone();
             let kind = match source.subject {
                 Subject::Host | Subject::Node => ObjectKind::Host,
-                Subject::Workload(kind) => kind,
-                Subject::ReplicaSet => ObjectKind::Deployment,
+                Subject::Deployment | Subject::ReplicaSet => ObjectKind::Deployment,
+                Subject::StatefulSet => ObjectKind::StatefulSet,
+                Subject::DaemonSet => ObjectKind::DaemonSet,
+                Subject::Job => ObjectKind::Job,
                 Subject::Pod | Subject::Container => ObjectKind::Pod,
                 Subject::Claim => ObjectKind::Volume,
+                Subject::Process | Subject::Consumer(_) => return None,
             };
             let namespace =
                 if kind == ObjectKind::Host { empty() } else { first_value(labels, namespace_labels(vocabulary)) };
@@ -197,14 +200,15 @@ pub(crate) fn name_labels(subject: Subject, vocabulary: Vocabulary) -> &'static 
     let (open_telemetry, prometheus): (&[&str], &[&str]) = match subject {
         Subject::Host => (&["k8s_node_name", "host_name", "instance"], &["instance"]),
         Subject::Node => (&["k8s_node_name"], &["exported_node", "node"]),
-        Subject::Workload(ObjectKind::StatefulSet) => (&["k8s_statefulset_name"], &["statefulset"]),
-        Subject::Workload(ObjectKind::DaemonSet) => (&["k8s_daemonset_name"], &["daemonset"]),
-        Subject::Workload(ObjectKind::Job) => (&["k8s_job_name"], &["job_name"]),
-        Subject::Workload(_) => (&["k8s_deployment_name"], &["deployment"]),
+        Subject::StatefulSet => (&["k8s_statefulset_name"], &["statefulset"]),
+        Subject::DaemonSet => (&["k8s_daemonset_name"], &["daemonset"]),
+        Subject::Job => (&["k8s_job_name"], &["job_name"]),
+        Subject::Deployment => (&["k8s_deployment_name"], &["deployment"]),
         Subject::ReplicaSet => (&["k8s_replicaset_name"], &["replicaset"]),
         // The series of a resource that names a service have the pod only as their instance.
         Subject::Pod | Subject::Container => (&["k8s_pod_name", "instance"], &["exported_pod", "pod"]),
         Subject::Claim => (&["k8s_persistentvolumeclaim_name"], &["persistentvolumeclaim"]),
+        Subject::Process | Subject::Consumer(_) => (&[], &[]),
     };
     match vocabulary {
         Vocabulary::OpenTelemetry => open_telemetry,
@@ -228,13 +232,13 @@ pub(crate) fn container_labels(vocabulary: Vocabulary) -> &'static [&'static str
 
 /// The node that a series of a pod names; empty if it names none.
 pub(crate) fn node_of(source: &Source, labels: &LabelSet) -> Name {
-    first_value(labels, name_labels(Subject::Node, source.sender.vocabulary()))
+    first_value(labels, name_labels(Subject::Node, source.sender().vocabulary))
 }
 
 /// The matchers that select the object of a series, under the labels that this series has.
 pub(crate) fn matchers_of(source: &Source, labels: &LabelSet) -> Vec<String> {
     let mut matchers = scope_matchers(source, labels);
-    matchers.extend(matcher(labels, name_labels(source.subject, source.sender.vocabulary())));
+    matchers.extend(matcher(labels, name_labels(source.subject, source.sender().vocabulary)));
     matchers
 }
 
@@ -242,7 +246,7 @@ pub(crate) fn matchers_of(source: &Source, labels: &LabelSet) -> Vec<String> {
 pub(crate) fn scope_matchers(source: &Source, labels: &LabelSet) -> Vec<String> {
     let mut matchers = Vec::from_iter(matcher(labels, &["k8s_cluster_name", "cluster"]));
     if !matches!(source.subject, Subject::Host | Subject::Node) {
-        matchers.extend(matcher(labels, namespace_labels(source.sender.vocabulary())));
+        matchers.extend(matcher(labels, namespace_labels(source.sender().vocabulary)));
     }
     matchers
 }

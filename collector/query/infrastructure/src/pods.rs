@@ -4,11 +4,11 @@
 
 use crate::inspection::{Inspection, Placement, Placements};
 use crate::limits::{LISTED_RESTARTS_MAX, LOOKBACK_MS};
-use crate::measurement::Measurement;
 use crate::object::{Key, Name, ObjectId, empty};
 use crate::reader::Readings;
 use crate::timeline::{Stretch, Timeline};
 use basics::Timestamp;
+use measurements::Measurement;
 use model::SeriesError;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;

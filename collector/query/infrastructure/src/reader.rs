@@ -6,9 +6,9 @@
 //! Start at [`Reader::read`].
 
 use crate::limits::{HOUR_MS, MINUTE_MS, SECOND_MS, SERIES_CHARGE_BYTES};
-use crate::measurement::{Form, Measurement, Role, Source};
 use crate::object::{HostNames, Key, Name, ObjectId, first_value, without_port};
 use crate::timeline::{Run, Stretch, Timeline};
+use measurements::{Area, Form, Measurement, Role, Source};
 use model::{FoundSeries, LabelSet, NAME_LABEL, QueryWatch, SeriesError, SeriesSelection, SeriesSource};
 use promql::{Engine, PromqlError, Query, Settings, Steps};
 use std::cell::RefCell;
@@ -108,8 +108,8 @@ impl<'a> Reader<'a> {
         let mut readings = Readings::default();
         for source in self.sources(measurement) {
             let series = match source.form {
-                Form::Expression(_) => self.evaluate(source, time, choice)?,
-                Form::Gauge | Form::Counter | Form::Code(_) => self.read_samples(source, time, choice)?,
+                Form::Limit | Form::ShareOf(_) | Form::Expression(_) => self.evaluate(source, time, choice)?,
+                Form::Gauge | Form::Rate(_) | Form::Code(_) => self.read_samples(source, time, choice)?,
             };
             // The collector itself records `target_info`, at its own time and for minutes after a sender has fallen silent.
             if source.metric != "target_info" {
@@ -157,16 +157,16 @@ impl<'a> Reader<'a> {
     /// The time in which the sender of a timeline, or one that stands in for it, has reported anything that was read.
     pub(crate) fn heard(&self, object: &ObjectId, timeline: &Timeline) -> Stretch {
         let heard = self.heard.borrow();
-        heard.get(&(timeline.source.sender.role(), object.cluster.clone())).copied().unwrap_or(timeline.extent())
+        heard.get(&(timeline.source.sender().role, object.cluster.clone())).copied().unwrap_or(timeline.extent())
     }
 
     /// Whether a series goes on, as far as is known.
     pub(crate) fn is_current(&self, object: &ObjectId, timeline: &Timeline) -> bool {
-        let tolerance_ms = match timeline.source.sender.role() {
+        let tolerance_ms = match timeline.source.sender().role {
             Role::State if timeline.is_closed => timeline.interval_ms / 2,
             Role::State => 2 * timeline.interval_ms + 15 * SECOND_MS,
             // Each machine has a sender of its own, which may be restarting.
-            Role::Host | Role::Usage => (2 * timeline.interval_ms).max(2 * MINUTE_MS),
+            Role::Host | Role::Usage | Role::Process => (2 * timeline.interval_ms).max(2 * MINUTE_MS),
         };
         timeline.last().last_ms + tolerance_ms >= self.heard(object, timeline).last_ms
     }
@@ -204,9 +204,9 @@ impl<'a> Reader<'a> {
         let found = self.find(selector, time)?;
         let seen: HashSet<&str> = found.series.iter().map(|series| series.labels.get(NAME_LABEL)).collect();
         let senders: Vec<_> =
-            sources.iter().filter(|source| seen.contains(source.metric)).map(|source| source.sender).collect();
-        let all = Measurement::all().into_iter().flat_map(Measurement::sources);
-        Ok(all.filter(|source| senders.contains(&source.sender)).map(|source| source.metric.into()).collect())
+            sources.iter().filter(|source| seen.contains(source.metric)).map(|source| source.sender()).collect();
+        let all = Area::Infrastructure.sources().iter();
+        Ok(all.filter(|source| senders.contains(&source.sender())).map(|source| source.metric.into()).collect())
     }
 
     fn find_host_names(&self, time: Stretch) -> Result<HostNames, SeriesError> {
@@ -324,7 +324,7 @@ impl<'a> Reader<'a> {
         let mut heard = self.heard.borrow_mut();
         for cluster in series.chunk_by(|(left, _), (right, _)| left.object.cluster == right.object.cluster) {
             let (key, timeline) = &cluster[0];
-            let known = heard.entry((source.sender.role(), key.object.cluster.clone())).or_insert(timeline.extent());
+            let known = heard.entry((source.sender().role, key.object.cluster.clone())).or_insert(timeline.extent());
             for (_, timeline) in cluster {
                 known.first_ms = known.first_ms.min(timeline.extent().first_ms);
                 known.last_ms = known.last_ms.max(timeline.extent().last_ms);

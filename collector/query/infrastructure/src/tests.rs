@@ -2,7 +2,6 @@
 
 mod faults;
 mod inventory;
-mod table;
 
 use crate::{Certainty, Inspection, Metrics};
 use basics::{MemoryBudget, Timestamp};

@@ -3,8 +3,8 @@
 //! Start at [`Timeline::stretches`].
 
 use crate::limits::{LOOKBACK_MS, MINUTE_MS};
-use crate::measurement::{Detail, Form, Source, Subject};
 use crate::object::{container_labels, matcher, matchers_of};
+use measurements::{Detail, Form, Source, Subject};
 use model::{LabelSet, Samples, is_stale};
 
 /// Consecutive samples with one value.
@@ -84,12 +84,12 @@ impl Timeline {
                 interval_ms = (time_ms - earlier_ms).min(LOOKBACK_MS);
             }
             let value = match (source.form, earlier) {
-                (Form::Gauge | Form::Expression(_), _) => sample,
+                (Form::Gauge | Form::Limit | Form::ShareOf(_) | Form::Expression(_), _) => sample,
                 (Form::Code(code), _) => f64::from(u8::from(sample == code)),
-                (Form::Counter, Some((earlier_ms, total))) if sample >= total => {
-                    (sample - total) * 1_000.0 / (time_ms - earlier_ms) as f64
+                (Form::Rate(divisor), Some((earlier_ms, total))) if sample >= total => {
+                    (sample - total) * 1_000.0 / (time_ms - earlier_ms) as f64 / divisor
                 }
-                (Form::Counter, _) => continue,
+                (Form::Rate(_), _) => continue,
             };
             match runs.last_mut() {
                 Some(run) if run.value == value && !was_closed && time_ms - run.last_ms <= LOOKBACK_MS => {
@@ -191,7 +191,7 @@ impl Timeline {
     pub(crate) fn query(&self) -> String {
         let mut matchers = matchers_of(self.source, &self.labels);
         if self.source.subject == Subject::Container {
-            matchers.extend(matcher(&self.labels, container_labels(self.source.sender.vocabulary())));
+            matchers.extend(matcher(&self.labels, container_labels(self.source.sender().vocabulary)));
         }
         if let Detail::Label(label) = self.source.detail {
             matchers.extend(matcher(&self.labels, &[label]));

@@ -5,12 +5,12 @@
 use crate::grid::{Values, merge_highest};
 use crate::instance::Instance;
 use crate::limits::LINES_MAX;
-use crate::measurement::{Measurement, Sender, Source};
 use crate::process::best_readings;
+use measurements::{Area, Measurement, Sender};
 use std::collections::BTreeSet;
 
 /// Each chart with its name, its unit, its measurement and the limit of that.
-const CHARTS: [(&str, &str, Measurement, Option<Measurement>); 10] = [
+const CHARTS: [(&str, &str, Measurement, Option<Measurement>); 11] = [
     ("heap", "bytes", Measurement::Heap, Some(Measurement::HeapLimit)),
     ("heap_after_gc", "ratio", Measurement::HeapAfterGc, None),
     ("gc_time", "ratio", Measurement::GcTime, None),
@@ -19,6 +19,7 @@ const CHARTS: [(&str, &str, Measurement, Option<Measurement>); 10] = [
     ("workers", "ratio", Measurement::Workers, None),
     ("pool", "count", Measurement::Pool, Some(Measurement::PoolLimit)),
     ("pool_waiting", "count", Measurement::PoolWaiting, None),
+    ("breakers", "count", Measurement::BreakerOpen, None),
     ("memory", "bytes", Measurement::Memory, Some(Measurement::MemoryLimit)),
     ("cpu", "cores", Measurement::Cpu, None),
 ];
@@ -55,7 +56,7 @@ pub struct Chart {
 pub struct Line {
     /// The name of the instance.
     pub instance: String,
-    /// The name of the connection pool; otherwise empty.
+    /// The name of the connection pool or the circuit breaker; otherwise empty.
     pub pool: String,
     /// One for each step.
     pub values: Values,
@@ -117,7 +118,8 @@ pub(crate) fn advise(instances: &[Instance], language: &str) -> Vec<Advice> {
 
 /// For a language, the preferred way by OTLP and the one by scraping. For an unknown language, the preferred way of each.
 fn options(measurement: Measurement, language: &str) -> Vec<(&'static str, Sender)> {
-    let is_known = Source::all().iter().flat_map(|source| source.senders).any(|sender| sender.language == language);
+    let is_known =
+        Area::Processes.sources().iter().flat_map(|source| source.senders).any(|sender| sender.language == language);
     let wanted = if is_known { language } else { "" };
     let mut options: Vec<(&'static str, Sender)> = Vec::new();
     for source in measurement.sources() {
@@ -125,7 +127,7 @@ fn options(measurement: Measurement, language: &str) -> Vec<(&'static str, Sende
             let is_new = if language.is_empty() {
                 options.iter().all(|(_, known)| known.language != sender.language)
             } else {
-                sender.language == wanted && options.iter().all(|(_, known)| known.is_scraped != sender.is_scraped)
+                sender.language == wanted && options.iter().all(|(_, known)| known.is_scraped() != sender.is_scraped())
             };
             if is_new {
                 options.push((source.metric, *sender));

@@ -5,7 +5,6 @@
 use crate::grid::{Grid, Values, latest, merge_highest};
 use crate::life::{Life, Place, chain};
 use crate::limits::{LOOKBACK_MS, MINUTE_MS};
-use crate::measurement::Measurement;
 use crate::naming::{name_all, records_query};
 use crate::pods::{has_ended, main_container};
 use crate::process::{Process, best_readings};
@@ -14,6 +13,7 @@ use basics::Timestamp;
 use infrastructure::{Pod, Restart};
 use insights::query_text::equals;
 use insights::{Requests, Stats};
+use measurements::Measurement;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
 

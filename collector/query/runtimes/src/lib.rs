@@ -1,7 +1,7 @@
 //! The instances of a service, and the state of their runtimes: heap, collections, threads and connection pools.
 //!
-//! Spans or log records say which processes there are, and metrics say how they are doing. [`Measurement`] is the one table
-//! that knows the names of those metrics.
+//! Spans or log records say which processes there are, and metrics say how they are doing. The crate `measurements`
+//! knows the names of those metrics.
 //!
 //! Always true:
 //! - a process that an agent reports on and that is also scraped is one instance, if anything links the two;
@@ -16,10 +16,10 @@ mod inspection;
 mod instance;
 mod life;
 mod limits;
-mod measurement;
 mod naming;
 mod pods;
 mod process;
+mod queries;
 mod reader;
 mod records;
 mod restarts;
@@ -29,7 +29,6 @@ pub use charts::{Advice, Chart, Line};
 pub use grid::{Grid, Values};
 pub use inspection::{Request, Runtime, RuntimeError, Stores, Version, inspect};
 pub use instance::{Instance, Usage};
-pub use measurement::{Measurement, Sender, Source};
 
 #[cfg(test)]
 mod tests;

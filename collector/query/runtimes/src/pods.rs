@@ -3,11 +3,12 @@
 //! Start at [`add_pods`].
 
 use crate::grid::Values;
-use crate::measurement::{Measurement, SIDECARS};
 use crate::process::{Identity, Process, Reading};
+use crate::queries::SIDECARS;
 use crate::reader::Reader;
 use crate::targets::may_be;
 use infrastructure::{Container, Details, Pod, PodState};
+use measurements::Measurement;
 use model::SeriesError;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -92,9 +93,9 @@ fn read_containers(details: &Details, reader: &Reader<'_>) -> Result<ContainerSe
     let mut series = ContainerSeries::new();
     for chart_query in details.charts.iter().flat_map(|chart| &chart.queries) {
         let measurement = match chart_query.measurement {
-            infrastructure::Measurement::ContainerMemory => Measurement::Memory,
-            infrastructure::Measurement::ContainerMemoryLimit => Measurement::MemoryLimit,
-            infrastructure::Measurement::ContainerCpu => Measurement::Cpu,
+            Measurement::ContainerMemory => Measurement::Memory,
+            Measurement::ContainerMemoryLimit => Measurement::MemoryLimit,
+            Measurement::ContainerCpu => Measurement::Cpu,
             _ => continue,
         };
         let [pod_label, container_label] = chart_query.legend[..] else { continue };

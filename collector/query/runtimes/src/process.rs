@@ -2,8 +2,8 @@
 
 use crate::grid::Values;
 use crate::life::Life;
-use crate::measurement::Measurement;
 use insights::Requests;
+use measurements::Measurement;
 use model::Stream;
 use std::sync::Arc;
 

@@ -6,10 +6,11 @@
 
 use crate::grid::{Grid, Values};
 use crate::limits::{ENTRY_CHARGE_BYTES, LASTING_WINDOW_S, LOOKBACK_MS, MINUTE_MS, NAMED_TARGETS_MAX, SECOND_MS};
-use crate::measurement::{Measurement, Source};
 use crate::process::{Identity, Process, Reading};
+use crate::queries;
 use infrastructure::{Pod, successors_pattern};
-use model::{LabelSet, NAME_LABEL, QueryWatch, SeriesError, SeriesSelection, SeriesSource};
+use measurements::{Area, Measurement, Source, find_present};
+use model::{LabelSet, QueryWatch, SeriesError, SeriesSource};
 use promql::{Engine, PromqlError, Query, Settings, Steps};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -60,10 +61,12 @@ impl Reader<'_> {
         pods: &[Pod],
     ) -> Result<Measured, SeriesError> {
         let languages = distinct(processes, |identity| identity.language.clone());
+        let sources = Area::Processes.sources();
         let mut measured = Measured::default();
         for scope in scopes(service, processes, pods) {
-            let present = self.find_present(&scope.matchers)?;
-            for (index, source) in Source::all().iter().enumerate() {
+            let time_ms = self.grid.first_ms - LOOKBACK_MS..=self.grid.last_ms;
+            let present = find_present(self.source, self.watch, sources.iter(), &scope.matchers, time_ms)?;
+            for (index, source) in sources.iter().enumerate() {
                 let is_in_scope = !scope.is_of_pods || is_of_program(source, &languages);
                 if is_in_scope && present.contains(source.metric) {
                     // The figures that Kubernetes reports for a pod have the rank 0.
@@ -98,17 +101,6 @@ impl Reader<'_> {
         Ok(found)
     }
 
-    /// The metrics of the table that have series with these matchers.
-    fn find_present(&self, matchers: &str) -> Result<BTreeSet<String>, SeriesError> {
-        let names: BTreeSet<&str> = Source::all().iter().map(|source| source.metric).collect();
-        let selector = format!("{{{NAME_LABEL}=~\"{}\", {matchers}}}", Vec::from_iter(names).join("|"));
-        let matchers = promql::matchers([selector.as_str()].into_iter(), self.watch).map_err(to_series_error)?.concat();
-        let selection =
-            SeriesSelection { matchers, first_ms: self.grid.first_ms - LOOKBACK_MS, last_ms: self.grid.last_ms };
-        let found = self.source.find(&selection, self.watch)?;
-        Ok(found.iter().map(|series| series.labels.get(NAME_LABEL).to_owned()).collect())
-    }
-
     fn read_source(
         &self,
         source: &'static Source,
@@ -117,20 +109,22 @@ impl Reader<'_> {
         measured: &mut Measured,
     ) -> Result<(), SeriesError> {
         let matchers = &scope.matchers;
-        let lasting = source.query(&scope.lasting_matchers, LASTING_WINDOW_S) + &scope.lasting_filter;
+        let lasting = queries::values(source, &scope.lasting_matchers, LASTING_WINDOW_S) + &scope.lasting_filter;
         let lasting: Arc<str> = lasting.into();
         let window_s = self.grid.step_ms.max(MINUTE_MS) / SECOND_MS;
-        let mut queries = vec![(source.measurement, source.query(matchers, window_s))];
+        let mut queries = vec![(source.measurement, queries::values(source, matchers, window_s))];
         match source.measurement {
-            Measurement::Cpu => queries.push((Measurement::CpuTime, source.samples_query(matchers))),
-            Measurement::Heap | Measurement::Threads | Measurement::Memory if !source.is_of_container() => {
-                queries.push((Measurement::SampleTime, source.sample_times_query(matchers)));
+            Measurement::Cpu => queries.push((Measurement::CpuTime, queries::samples(source, matchers))),
+            Measurement::Heap | Measurement::Threads | Measurement::Memory
+                if !source.metric.starts_with("container_") =>
+            {
+                queries.push((Measurement::SampleTime, queries::sample_times(source, matchers)));
             }
             _ => {}
         }
         for (measurement, query) in queries {
             for (labels, values) in self.evaluate(&query)? {
-                let pool = labels.get(source.pool_label).to_owned();
+                let pool = labels.get(source.detail_label()).to_owned();
                 let readings = measured.readings.entry(Target::new(&labels)).or_default();
                 // A series may be in two scopes.
                 if !readings

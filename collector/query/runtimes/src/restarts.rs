@@ -2,8 +2,8 @@
 
 use crate::grid::{Grid, latest, seconds_to_ms};
 use crate::limits::{LOOKBACK_MS, SECOND_MS, STEP_RESTARTS_MAX};
-use crate::measurement::Measurement;
 use crate::process::{Process, best_readings};
+use measurements::Measurement;
 
 /// How late a sample may be, beyond the time for which PromQL repeats it.
 const DELAY_MS: i64 = 30 * SECOND_MS;
@@ -33,7 +33,7 @@ pub(crate) fn find_restarts(processes: &[Process], replaced_ms: &[i64], grid: Gr
     let by_cpu_time = resets.map(|step| step.time_ms).collect();
     // The counter knows of restarts that came too fast for the other signs, but not when exactly.
     let mut by_counter = Vec::new();
-    for step in steps(processes, Measurement::Restarts, grid) {
+    for step in steps(processes, Measurement::ProcessRestarts, grid) {
         let added = (1..=STEP_RESTARTS_MAX).take_while(|count| *count as f64 <= (step.after - step.before).round());
         by_counter.extend(added.map(|_| step.time_ms));
     }

@@ -8,10 +8,10 @@
 use crate::grid::{Grid, seconds_to_ms};
 use crate::life::Life;
 use crate::limits::LOOKBACK_MS;
-use crate::measurement::Measurement;
 use crate::process::{Identity, Process, Reading};
 use crate::reader::{Measured, Target};
 use crate::records::Address;
+use measurements::Measurement;
 use std::collections::{BTreeSet, HashMap};
 
 /// The indexes of processes under some name, the oldest process first.

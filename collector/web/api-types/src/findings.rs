@@ -83,6 +83,7 @@ pub struct Fault {
         "failure", "delay", "refusals", "wait", "missing", "silence", "traffic", "backlog", "down", "cpu", "memory",
         "heap", "gc", "pool", "threads", "workers", "instance", "dead_letters", "unsettled", "out_of_memory", "crash_loop",
         "rollout", "unavailable", "node_not_ready", "node_pressure", "disk", "volume", "host_cpu", "host_memory",
+        "breaker",
     ]))]
     pub kind: String,
     /// For a finding about a queue this is the consumer group or subscription, and for a target that is `down` its job.

@@ -103,7 +103,8 @@ pub struct ServiceWorkload {
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct RuntimeChart {
     #[schemars(extend("enum" = [
-        "heap", "heap_after_gc", "gc_time", "gc_count", "threads", "workers", "pool", "pool_waiting", "memory", "cpu",
+        "heap", "heap_after_gc", "gc_time", "gc_count", "threads", "workers", "pool", "pool_waiting", "breakers", "memory",
+        "cpu",
     ]))]
     pub name: String,
     #[schemars(extend("enum" = ["bytes", "ratio", "per_second", "cores", "count"]))]

@@ -11,7 +11,8 @@ use api_core::response::BufferedResponse;
 use api_core::state::Routes;
 use api_types::infrastructure::{Infrastructure, InfrastructureDetails, Measurements};
 use basics::{ErrorClass, TenantId, Timestamp};
-use infrastructure::{Details, Host, Inspection, Measurement, Metrics, ObjectKind, Services, Target, Workload};
+use infrastructure::{Details, Host, Inspection, Metrics, ObjectKind, Services, Target, Workload};
+use measurements::Area;
 use model::{SeriesError, SeriesOfEnvironment, ServiceNames, TimeRange};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -90,7 +91,9 @@ pub(crate) fn declare(routes: &mut Routes) {
 }
 
 fn measurements(ctx: &QueryContext<'_>, _: NoParams) -> Result<BufferedResponse, ApiError> {
-    ctx.json(&Measurements { measurements: Measurement::all().into_iter().map(render::measurement).collect() })
+    ctx.json(&Measurements {
+        measurements: Area::Infrastructure.measurements().into_iter().map(render::measurement).collect(),
+    })
 }
 
 fn list(ctx: &QueryContext<'_>, params: ListParams) -> Result<BufferedResponse, ApiError> {

@@ -15,8 +15,9 @@ use api_types::runtime::{
 };
 use basics::TenantId;
 use infrastructure::{Pod, Target};
+use measurements::Measurement;
 use model::{SeriesOfEnvironment, TimeRange};
-use runtimes::{Advice, Chart, Instance, Line, Measurement, Request, RuntimeError, Stores, Usage, Version};
+use runtimes::{Advice, Chart, Instance, Line, Request, RuntimeError, Stores, Usage, Version};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use service::ApiError;
@@ -174,7 +175,7 @@ fn render_advice(advice: &Advice) -> RuntimeAdvice {
         metric: (*metric).to_owned(),
         sender: sender.name.to_owned(),
         language: sender.language.to_owned(),
-        is_scraped: sender.is_scraped,
+        is_scraped: sender.is_scraped(),
     });
     RuntimeAdvice { chart: advice.chart.to_owned(), options: options.collect() }
 }

@@ -51,7 +51,10 @@ fn a_heap_that_stays_full_after_collection_is_found() {
 
 #[test]
 fn time_in_collection_is_found_unless_the_collection_is_concurrent() {
-    let senders: [Metric; 6] = [
+    let senders: [Metric; 9] = [
+        ("jvm_gc_collection_seconds_sum", &[("gc", "G1 Old Generation")], 0.01, 0.6),
+        ("dotnet_gc_pause_time_seconds_total", &[], 0.01, 0.6),
+        ("process_runtime_dotnet_gc_duration_nanoseconds_total", &[], 1e7, 6e8),
         ("jvm_gc_duration_seconds_sum", &[("jvm_gc_name", "G1 Old Generation")], 0.01, 0.6),
         ("jvm_gc_pause_seconds_sum", &[], 0.01, 0.6),
         ("jvm_gc_pause_milliseconds_sum", &[], 10.0, 600.0),
@@ -148,4 +151,14 @@ fn a_statement_that_becomes_frequent_is_the_cause_and_a_cache_that_warms_up_is_n
     }
     with_cache(|second| (100 - second / 3).max(2)).check_calm();
     with_cache(|second| if second < START { 2 } else { (100 - (second - START) * 2 / 3).max(2) }).check_calm();
+}
+
+#[test]
+fn a_breaker_that_its_metrics_report_as_open_is_named() {
+    const STATE: &str = "resilience4j_circuitbreaker_state";
+    let closed: Metric = (STATE, &[("name", "stock"), ("state", "closed")], 1.0, 1.0);
+    let unbroken: Metric = (STATE, &[("name", "stock"), ("state", "open")], 0.0, 0.0);
+    let broken: Metric = (STATE, &[("name", "billing"), ("state", "open")], 0.0, 1.0);
+    with_metrics(&[closed, unbroken, broken]).check("cart: circuit breaker open for billing");
+    with_metrics(&[closed, unbroken]).check_calm();
 }

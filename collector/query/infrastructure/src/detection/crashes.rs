@@ -4,12 +4,12 @@
 
 use crate::inspection::Inspection;
 use crate::limits::{INSPECTED_MS_MAX, LEAD_MS, MINUTE_MS};
-use crate::measurement::Measurement;
 use crate::object::{Key, ObjectId};
 use crate::problem::{Certainty, LOOP_RESTARTS, Problem, ProblemKind};
 use crate::reader::Readings;
 use crate::restarts::{Rise, reason_at, whole};
 use crate::timeline::{Stretch, Timeline};
+use measurements::Measurement;
 use model::SeriesError;
 use std::collections::HashSet;
 

@@ -5,11 +5,11 @@
 use super::certainty_after;
 use crate::inspection::{Inspection, Placement, Placements};
 use crate::limits::MINUTE_MS;
-use crate::measurement::Measurement;
 use crate::object::{Name, ObjectId, ObjectKind, node_of};
 use crate::problem::{Certainty, Problem, ProblemKind};
 use crate::reader::Readings;
 use crate::timeline::Stretch;
+use measurements::Measurement;
 use model::SeriesError;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 

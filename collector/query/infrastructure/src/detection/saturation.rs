@@ -4,11 +4,11 @@
 
 use crate::inspection::Inspection;
 use crate::limits::{HOUR_MS, MINUTE_MS, SECOND_MS};
-use crate::measurement::Measurement;
 use crate::object::{Key, ObjectId};
 use crate::problem::{Certainty, Problem, ProblemKind};
 use crate::reader::{ALL, Readings};
 use crate::timeline::{Stretch, Timeline};
+use measurements::Measurement;
 use model::SeriesError;
 use std::collections::HashSet;
 

@@ -1,7 +1,8 @@
 //! The lists and the details are the same in each vocabulary.
 
 use super::*;
-use crate::{Inventory, Measurement, ObjectKind, PodState, Services, Target};
+use crate::{Inventory, ObjectKind, PodState, Services, Target};
+use measurements::Measurement;
 use model::{ServiceNames, Stream, Value};
 use promql::{Alone, Engine, Query, Settings};
 use query_testkit::cluster::{OLD, Pod};

@@ -1,6 +1,6 @@
 use super::*;
+use crate::Line;
 use crate::grid::latest;
-use crate::{Line, Source};
 
 /// Each chart with the last values of its lines, and of its limits behind `of`.
 fn charts(runtime: &Runtime) -> Vec<String> {
@@ -132,7 +132,8 @@ fn of_pools_without_a_limit_an_instance_shows_the_busiest() {
     for (pool, count) in [("orders", 20.0), ("reports", 0.0)] {
         scene.constant("db_client_connections_usage", &format!("instance=a,pool_name={pool},state=used"), count);
     }
-    let pool = scene.inspect().instances[0].usage(crate::Measurement::Pool, crate::Measurement::PoolLimit);
+    let pool =
+        scene.inspect().instances[0].usage(measurements::Measurement::Pool, measurements::Measurement::PoolLimit);
     assert_eq!(pool.used, Some(20.0));
 }
 
@@ -167,16 +168,4 @@ fn missing_metrics_are_named_for_the_language_of_the_service() {
             "heap: jvm_memory_used_bytes go_memory_used_bytes v8js_memory_heap_used_bytes dotnet_gc_last_collection_heap_size_bytes"
         ]
     );
-}
-
-#[test]
-fn every_row_of_the_table_is_valid_promql_and_is_documented() {
-    let page = include_str!("../../../../../docs/reference/runtimes.md");
-    for source in Source::all() {
-        let scope = r#"job="cart""#;
-        for query in [source.query(scope, 60), source.samples_query(scope), source.sample_times_query(scope)] {
-            assert!(promql::Query::parse(&query).is_ok(), "{query}");
-        }
-        assert!(page.contains(&format!("`{}`", source.metric)), "docs/reference/runtimes.md lacks {}", source.metric);
-    }
 }

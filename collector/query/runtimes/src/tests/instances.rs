@@ -1,6 +1,6 @@
 use super::*;
-use crate::Measurement::{Heap, Memory, MemoryLimit};
 use infrastructure::{Container, ObjectId, ObjectKind, Pod, PodState, Restart, Usage};
+use measurements::Measurement::{Heap, Memory, MemoryLimit};
 use model::{ProxyRole, SpanKind};
 use testkit::spans::{failed, with, with_kind, with_proxy_role};
 

@@ -120,10 +120,10 @@ pub(super) fn chart(chart: &infrastructure::Chart) -> InfrastructureChart {
     InfrastructureChart { name: chart.name.to_owned(), unit: chart.unit.to_owned(), queries: queries.collect() }
 }
 
-pub(super) fn measurement(measurement: infrastructure::Measurement) -> Measurement {
+pub(super) fn measurement(measurement: measurements::Measurement) -> Measurement {
     let sources = measurement.sources().map(|source| MeasurementSource {
-        vocabulary: source.sender.vocabulary().name().to_owned(),
-        sender: source.sender.name().to_owned(),
+        vocabulary: source.sender().vocabulary.name().to_owned(),
+        sender: source.sender().name.to_owned(),
         metric: source.metric.to_owned(),
         option: source.option.to_owned(),
         q: source.query(&[]),
