@@ -108,6 +108,46 @@ catalogue! {
         ko: "{work} {count}건 거부(상태 코드 {codes})",
     }
 
+    mostly_for_client(client; refusals) {
+        en: "{refusals}, mostly for client {client}",
+        ko: "{refusals}, 주로 클라이언트 {client}",
+    }
+
+    breaker_open() {
+        en: "circuit breaker open",
+        ko: "서킷 브레이커 열림",
+    }
+
+    breaker_was_open() {
+        en: "circuit breaker was open",
+        ko: "서킷 브레이커 열림",
+    }
+
+    named_breaker(; names, state) {
+        en: "{state} for {names}",
+        ko: "{names}의 {state}",
+    }
+
+    fallback_share(share; work) {
+        en: "a fallback answered {share} of {work}",
+        ko: "{work}의 {share} 폴백 응답",
+    }
+
+    fallback_count(count; work) {
+        en: "a fallback answered {count} requests of {work}",
+        ko: "{work} {count}건 폴백 응답",
+    }
+
+    route(; names) {
+        en: "route {names}",
+        ko: "라우트 {names}",
+    }
+
+    on_route(; calls, route) {
+        en: "{calls} on {route}",
+        ko: "{route}의 {calls}",
+    }
+
     messages() {
         en: "messages",
         ko: "메시지",

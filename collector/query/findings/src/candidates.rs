@@ -92,7 +92,8 @@ pub(crate) fn candidates(
     let all: Vec<_> = time_series
         .all
         .iter()
-        .filter(|(operation, _)| !operation.is_duplicate && !operation.is_time_in_queue() && is_wanted(operation))
+        .filter(|(operation, _)| !operation.is_duplicate && !operation.is_time_in_queue() && !operation.is_unrouted())
+        .filter(|(operation, _)| is_wanted(operation))
         .collect();
     for siblings in all.chunk_by(|current, next| current.0.is_sibling_of(next.0)) {
         let mut calm = Vec::new();
@@ -139,7 +140,8 @@ pub(crate) fn by_cause(
     sample: &Sample,
     candidates: Vec<Candidate>,
 ) -> Vec<Candidate> {
-    let all: Vec<_> = time_series.all.iter().filter(|(operation, _)| !operation.is_duplicate).collect();
+    let all: Vec<_> =
+        time_series.all.iter().filter(|(operation, _)| !operation.is_duplicate && !operation.is_unrouted()).collect();
     let mut caused = Vec::new();
     for siblings in all.chunk_by(|current, next| current.0.is_sibling_of(next.0)) {
         let failures = siblings.iter().flat_map(|(operation, _)| sample.failures(operation, TimeRange::ALL));

@@ -5,6 +5,7 @@ use crate::shared::SharedValue;
 use basics::Timestamp;
 use infrastructure::{Facts, ProblemKind};
 use insights::{NodeKind, Stats};
+use model::gateway::{CLIENT_KEY, ROUTE_KEY};
 use model::{ProxyRefusal, TimeRange};
 use std::time::Duration;
 
@@ -121,13 +122,15 @@ pub enum FaultKind {
     DeadLetters,
     /// A consumer takes messages and settles none.
     Unsettled,
+    /// The metrics of an instance say that a circuit breaker is open.
+    Breaker,
     /// A host, a node, a workload or a volume has a fault.
     Infrastructure(ProblemKind),
 }
 
 impl FaultKind {
     /// All of them. Their indexes here are stored, so new ones are appended.
-    pub const ALL: [FaultKind; 29] = {
+    pub const ALL: [FaultKind; 30] = {
         use FaultKind::*;
         [
             Failure,
@@ -159,6 +162,7 @@ impl FaultKind {
             Infrastructure(ProblemKind::Volume),
             Infrastructure(ProblemKind::HostCpu),
             Infrastructure(ProblemKind::HostMemory),
+            Breaker,
         ]
     };
 
@@ -184,6 +188,7 @@ impl FaultKind {
             FaultKind::Instance => "instance",
             FaultKind::DeadLetters => "dead_letters",
             FaultKind::Unsettled => "unsettled",
+            FaultKind::Breaker => "breaker",
             FaultKind::Infrastructure(kind) => kind.name(),
         }
     }
@@ -193,9 +198,9 @@ impl FaultKind {
         matches!(self, FaultKind::Cpu | FaultKind::Memory | FaultKind::Heap | FaultKind::Gc)
     }
 
-    /// Whether work piles up in an instance, which it does whenever anything is slow.
+    /// Whether work piles up in an instance or is turned away, as it is whenever anything is slow.
     pub(crate) fn is_congestion(self) -> bool {
-        matches!(self, FaultKind::Pool | FaultKind::Threads | FaultKind::Workers)
+        matches!(self, FaultKind::Pool | FaultKind::Threads | FaultKind::Workers | FaultKind::Breaker)
     }
 
     /// Whether it is about the state of a queue, which its consumer causes.
@@ -386,6 +391,22 @@ impl Fault {
     /// The service whose spans show the work.
     pub(crate) fn reporter(&self) -> &str {
         self.caller.as_ref().map_or(&self.service, |caller| &caller.name)
+    }
+
+    /// Whether its operations are the routes of a gateway.
+    pub fn is_of_routes(&self) -> bool {
+        [format!("{ROUTE_KEY}="), format!("{ROUTE_KEY} in ")].iter().any(|condition| self.all_query.contains(condition))
+    }
+
+    /// Whether a gateway's circuit breaker is open.
+    pub(crate) fn is_of_breaker(&self) -> bool {
+        self.refusal == Some(ProxyRefusal::CircuitBreaker) && self.is_of_routes()
+    }
+
+    /// The client that has sent most of its refused requests.
+    pub(crate) fn client(&self) -> Option<&str> {
+        let is_client = |shared: &&SharedValue| self.kind == FaultKind::Refusals && *shared.field == *CLIENT_KEY;
+        self.shared.iter().find(is_client).map(|shared| &*shared.value)
     }
 
     /// Its detail, if that is of this kind.

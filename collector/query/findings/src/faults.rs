@@ -15,6 +15,7 @@ use crate::episodes::{
 };
 use crate::evidence::Evidence;
 use crate::fault::{CallTarget, Caller, Fault, FaultKind};
+use crate::gateways;
 use crate::observations::observations;
 use crate::operations::{Example, Operation, TimeSeries, TimeSeriesSet, rounded_up, spread};
 use crate::origin::{self, Origin, passed_on_by, requests_above};
@@ -26,6 +27,7 @@ use crate::time_spent::{self, Usual};
 use crate::values::{SHARE_MAX, faults_by_value};
 use executor::QueryError;
 use insights::NodeKind;
+use model::gateway::RequestSource;
 use model::{PeerKind, TimeRange};
 use record_store::Snapshot;
 use std::cell::RefCell;
@@ -363,6 +365,10 @@ impl Follower<'_> {
         if !is_failure && sample.class(span).is_error && self.is_unusual(operation) {
             return None;
         }
+        // A proxy's span names its upstream, whether or not that has taken the time.
+        if !is_failure && sample.spans[span].is_held_by_gateway && callee.is_none() {
+            return Some(draft);
+        }
         // The spans of a callee that hangs have not arrived yet.
         let callee = match callee {
             None if !is_failure && origin::is_unanswered(sample, span) => self.silent_callee(span, operation),
@@ -427,7 +433,12 @@ impl Follower<'_> {
         let addressed = address.and_then(|peer| self.context.names.at_address(&peer.name, &sample.class(span).service));
         let addressed = addressed.filter(|service| time_series.for_service(service).next().is_some());
         if addressed.is_none() && (address.is_some() || operation.peer.is_none()) {
-            return sample.answering(operation);
+            let is_logged = sample.class(span).gateway == Some(RequestSource::AccessLog);
+            return if is_logged {
+                gateways::service_of_route(time_series, operation)
+            } else {
+                sample.answering(operation)
+            };
         }
         addressed
     }

@@ -339,7 +339,9 @@ impl Finding {
             FaultKind::Missing => Severity::Info,
             FaultKind::Cpu if value < FULL_SHARE || lasts < CPU_LASTS => Severity::Info,
             FaultKind::Delay if is_unnoticed(fault) || is_sporadic(fault) => Severity::Info,
-            FaultKind::Heap | FaultKind::Gc | FaultKind::Pool | FaultKind::Workers if lasts < BUSY_LASTS => {
+            FaultKind::Heap | FaultKind::Gc | FaultKind::Pool | FaultKind::Workers | FaultKind::Breaker
+                if lasts < BUSY_LASTS =>
+            {
                 Severity::Info
             }
             // Threads have no known limit, and a pool of them grows with the load.
@@ -355,6 +357,7 @@ impl Finding {
             | FaultKind::Gc
             | FaultKind::Pool
             | FaultKind::Workers
+            | FaultKind::Breaker
             | FaultKind::DeadLetters
             | FaultKind::Infrastructure(_) => Severity::Warning,
         }
@@ -399,7 +402,8 @@ impl Finding {
             | FaultKind::Memory
             | FaultKind::Heap
             | FaultKind::Gc
-            | FaultKind::Workers => spans.max(length_seconds(fault.counted) / 6.0),
+            | FaultKind::Workers
+            | FaultKind::Breaker => spans.max(length_seconds(fault.counted) / 6.0),
         }
     }
 }

@@ -1,11 +1,12 @@
-//! Recognises the log records in which a gateway reports the trouble of the services behind it.
+//! Relates what a gateway logs to the services behind it.
 //!
-//! They have no trace and name no service, so only their kind and their time relate them to an incident.
+//! Its records have no trace and may name no service, so only their kind, their paths and their time relate them to an incident.
 
 use crate::finding::PatternSource;
+use crate::operations::{Operation, TimeSeriesSet};
 use crate::shared::value_text;
 use model::Record;
-use model::conventions::{ACCESS_PATH, ACCESS_STATUS};
+use model::conventions::gateways::OF_ACCESS_LOGS;
 use std::collections::BTreeSet;
 
 /// The statuses with which a proxy says that it got no response, or that the client gave up waiting for one.
@@ -26,7 +27,8 @@ const UPSTREAM_WORDS: [&str; 8] = [
 pub(crate) fn describe(records: &[Record]) -> Option<(PatternSource, Option<String>)> {
     let newest = records.first()?;
     let is_status = |status: &str| status.parse().is_ok_and(|code: u16| (400..600).contains(&code));
-    if !field(newest, &ACCESS_STATUS).is_some_and(|status| is_status(&status)) || field(newest, &ACCESS_PATH).is_none()
+    if !field(newest, OF_ACCESS_LOGS.status).is_some_and(|status| is_status(&status))
+        || field(newest, OF_ACCESS_LOGS.path).is_none()
     {
         let message = newest.message();
         return UPSTREAM_WORDS
@@ -34,11 +36,30 @@ pub(crate) fn describe(records: &[Record]) -> Option<(PatternSource, Option<Stri
             .any(|words| message.contains(words))
             .then(|| (PatternSource::Upstream, nginx_error(&message)));
     }
-    let statuses: BTreeSet<Box<str>> = records.iter().filter_map(|record| field(record, &ACCESS_STATUS)).collect();
+    let statuses: BTreeSet<Box<str>> =
+        records.iter().filter_map(|record| field(record, OF_ACCESS_LOGS.status)).collect();
     let is_unanswered = statuses.iter().any(|status| NO_RESPONSE.contains(&&**status));
-    let paths: Vec<Box<str>> = records.iter().filter_map(|record| field(record, &ACCESS_PATH)).collect();
+    let paths: Vec<Box<str>> = records.iter().filter_map(|record| field(record, OF_ACCESS_LOGS.path)).collect();
     let message = format!("status {} for {}", Vec::from_iter(statuses).join(", "), common_path(&paths));
     Some((if is_unanswered { PatternSource::Upstream } else { PatternSource::Access }, Some(message)))
+}
+
+/// The only other service that has a route with the same template of paths.
+pub(crate) fn service_of_route(time_series: &TimeSeriesSet, logged: &Operation) -> Option<Box<str>> {
+    let is_alike = |name: &str| {
+        let path = name.split_once(' ').map_or(name, |(_, path)| path);
+        path.starts_with('/') && segments(path).eq(segments(&logged.name))
+    };
+    let requests = time_series.all.keys().filter(|other| other.is_request() && other.service != logged.service);
+    let mut services = requests.filter(|other| is_alike(&other.name)).map(|other| &other.service);
+    let first = services.next()?;
+    services.all(|other| other == first).then(|| first.clone())
+}
+
+/// The segments of a template, with `None` for a variable: `{id}`, `:id`, `<int:id>` or `*`.
+fn segments(template: &str) -> impl Iterator<Item = Option<&str>> {
+    let all = template.split('/').filter(|segment| !segment.is_empty());
+    all.map(|segment| (!segment.starts_with(['{', ':', '<', '*'])).then_some(segment))
 }
 
 /// The words of a line of nginx's error log: those between the number of the connection and the details of the request.

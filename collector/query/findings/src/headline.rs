@@ -87,8 +87,7 @@ impl Fault {
         match self.kind {
             FaultKind::Failure => self.failure(work, names),
             FaultKind::Delay => self.delay(work, names),
-            FaultKind::Refusals if self.is_sampled_unevenly => words::refused_count(self.during.affected, work, names),
-            FaultKind::Refusals => words::refused_share(percent(self.affected_share()), work, names),
+            FaultKind::Refusals => self.refusals(work, names),
             FaultKind::Wait => {
                 let messages = queue.map_or_else(words::messages, words::messages_in);
                 if has_ended { words::waited(messages) } else { words::wait(messages) }
@@ -118,6 +117,7 @@ impl Fault {
             FaultKind::Pool => words::pool(format!("{value:.0}"), names),
             FaultKind::Threads => words::threads(format!("{value:.0}"), format!("{usual:.0}"), names),
             FaultKind::Workers => words::workers(percent(value), names),
+            FaultKind::Breaker => words::named_breaker(names, self.breaker()),
             FaultKind::Instance => words::instances_stopped(value, usual, names),
             FaultKind::DeadLetters => match self.dead_letter() {
                 Some(id) => self.with_error(words::known_dead_letter(id, names)),
@@ -131,12 +131,18 @@ impl Fault {
 
     /// The spans that it is about, with at most `names_max` names: `calls to redis`, or `GET /cart for tenant.id=coral`.
     pub fn work(&self, names_max: usize) -> Wording {
+        let routes = self.is_of_routes().then(|| words::route(first_names(&self.operations, names_max)));
         let work = match (&self.caller, &self.called, self.detail(DetailKind::Callees)) {
             (Some(caller), ..) => words::calls_from(&caller.name),
             (_, Some(called), _) => words::calls_to(&*called.name),
             (.., Some(callees)) => words::calls_to(first_names(&callees.names, names_max)),
             _ if self.operations.is_empty() => words::requests(),
             _ => first_names(&self.operations, names_max),
+        };
+        let work = match routes {
+            Some(routes) if self.caller.is_some() || self.called.is_some() => words::on_route(work, routes),
+            Some(routes) if self.detail(DetailKind::Callees).is_none() => routes,
+            Some(_) | None => work,
         };
         match &self.only {
             Some(only) => words::only_for(&only.field, &only.value, work),
@@ -173,6 +179,8 @@ impl Fault {
         };
         let reason = if self.detail(DetailKind::ExpiredLeases).is_some() {
             if has_ended { words::leases_expired() } else { words::leases_expire() }
+        } else if self.is_of_breaker() {
+            self.breaker()
         } else if self.is_unanswered() {
             if has_ended { words::did_not_answer() } else { words::does_not_answer() }
         } else if let Some(error) = &self.error {
@@ -184,6 +192,24 @@ impl Fault {
             return figures;
         };
         words::with_reason(reason, figures)
+    }
+
+    fn refusals(&self, work: Wording, codes: Wording) -> Wording {
+        let share = percent(self.affected_share());
+        let refusals = match (self.is_of_breaker(), self.is_sampled_unevenly) {
+            (true, true) => words::with_reason(self.breaker(), words::fallback_count(self.during.affected, work)),
+            (true, false) => words::with_reason(self.breaker(), words::fallback_share(share, work)),
+            (false, true) => words::refused_count(self.during.affected, work, codes),
+            (false, false) => words::refused_share(share, work, codes),
+        };
+        match self.client() {
+            Some(client) => words::mostly_for_client(client, refusals),
+            None => refusals,
+        }
+    }
+
+    fn breaker(&self) -> Wording {
+        if self.until.is_some() { words::breaker_was_open() } else { words::breaker_open() }
     }
 
     fn delay(&self, work: Wording, step: Wording) -> Wording {

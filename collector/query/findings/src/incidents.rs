@@ -320,18 +320,19 @@ fn cause_rank(found: &RelatedFinding) -> u8 {
         FaultKind::Heap | FaultKind::Memory => 0,
         FaultKind::Cpu | FaultKind::Gc => 1,
         FaultKind::Instance => 2,
+        _ if fault.is_of_breaker() => 2,
         FaultKind::Failure
             if is_poison(found) || fault.is_unanswered() || found.has_detail(DetailKind::ExpiredLeases) =>
         {
             2
         }
-        // The consumer's own spans say more.
-        FaultKind::Failure | FaultKind::Delay if found.is_delivery => 5,
+        // The spans of the consumer or the upstream say more.
+        FaultKind::Failure | FaultKind::Delay if found.is_delivery || found.is_logged => 5,
         FaultKind::Delay if found.has_detail(DetailKind::Frequent) => 3,
         FaultKind::Failure if found.finding.severity() == Severity::Critical => 3,
         FaultKind::Failure | FaultKind::Delay | FaultKind::Refusals | FaultKind::Silence | FaultKind::Down => 4,
         FaultKind::Wait | FaultKind::Unsettled => 5,
-        FaultKind::Pool | FaultKind::Workers | FaultKind::DeadLetters => 7,
+        FaultKind::Pool | FaultKind::Workers | FaultKind::Breaker | FaultKind::DeadLetters => 7,
         FaultKind::Missing => 8,
         FaultKind::Backlog | FaultKind::Traffic | FaultKind::Threads => 9,
     }

@@ -12,6 +12,7 @@ use executor::QueryError;
 use insights::grid::CELLS;
 use insights::peer_of_class;
 use insights::query_text::{equals, for_service, one_of, phrase};
+use model::gateway::{NO_ROUTE, ROUTE_KEY};
 use model::{AddedAttribute, DUPLICATE_CALL, PROXY_ROLE_KEY, Peer, ProxyRole, ServiceNames, SpanKind, TimeRange};
 use record_store::Snapshot;
 use record_store::traffic::{Slot, SpanClass, Weight, duration_step, nanos_of_step};
@@ -42,7 +43,9 @@ pub(crate) struct Operation {
     pub(crate) peer: Option<Peer>,
     /// Empty for all rare names of a service that has countless ones; the work is then attributed to the service.
     pub(crate) name: Box<str>,
-    /// Another span reports the same call.
+    /// Its name is that of a gateway's route, and not that of its spans.
+    pub(crate) is_route: bool,
+    /// Another span reports the same call or request.
     pub(crate) is_duplicate: bool,
 }
 
@@ -53,9 +56,20 @@ impl Operation {
             proxy: class.proxy,
             kind: class.kind,
             peer: peer_of_class(class).map(|(peer, _)| peer),
-            name: class.name.clone().unwrap_or_default(),
-            is_duplicate: class.uncounted.as_deref() == Some(DUPLICATE_CALL),
+            name: class.operation().unwrap_or_default().into(),
+            is_route: class.route.is_some(),
+            is_duplicate: class.uncounted.as_deref() == Some(DUPLICATE_CALL) || class.is_logged(),
         }
+    }
+
+    /// The same work under any name.
+    pub(crate) fn nameless(&self) -> Operation {
+        Operation { name: "".into(), is_route: false, ..self.clone() }
+    }
+
+    /// Whether it is the requests to a gateway that match no route. Anyone can send any number of them.
+    pub(crate) fn is_unrouted(&self) -> bool {
+        self.is_route && *self.name == *NO_ROUTE
     }
 
     /// Whether its spans are on their way out of the service.
@@ -160,14 +174,22 @@ impl TimeSeriesSet {
 
     /// The course of an operation. A rare name may have been counted without it.
     pub(crate) fn get(&self, operation: &Operation) -> Option<&TimeSeries> {
-        self.all.get(operation).or_else(|| self.all.get(&Operation { name: "".into(), ..operation.clone() }))
+        self.all.get(operation).or_else(|| self.all.get(&operation.nameless()))
     }
 
     /// The operations of a service.
     pub(crate) fn for_service<'a>(&'a self, service: &'a str) -> impl Iterator<Item = (&'a Operation, &'a TimeSeries)> {
         let name = "".into();
         let kind = SpanKind::Unspecified;
-        let first = Operation { service: service.into(), proxy: None, kind, peer: None, name, is_duplicate: false };
+        let first = Operation {
+            service: service.into(),
+            proxy: None,
+            kind,
+            peer: None,
+            name,
+            is_route: false,
+            is_duplicate: false,
+        };
         self.all.range(first..).take_while(move |(operation, _)| *operation.service == *service)
     }
 
@@ -182,8 +204,7 @@ impl TimeSeriesSet {
     /// The query for all requests of a service. Empty without any.
     pub(crate) fn requests_query(&self, service: &str) -> String {
         let requests = self.requests(service).into_iter();
-        let nameless: Vec<_> =
-            requests.map(|request| Operation { name: "".into(), peer: None, ..request.clone() }).collect();
+        let nameless: Vec<_> = requests.map(|request| Operation { peer: None, ..request.nameless() }).collect();
         self.query(&nameless)
     }
 
@@ -197,11 +218,12 @@ impl TimeSeriesSet {
         if !kinds.contains("") {
             conditions.push(one_of("kind", kinds.iter().copied()));
         }
+        let others = || self.for_service(&first.service).map(|(operation, _)| operation);
         if names.len() <= NAMES_MAX && !names.contains("") {
-            conditions.push(one_of("name", names.iter().copied()));
+            let has_routes = others().any(|other| other.is_route && other.kind == first.kind);
+            conditions.push(name_condition(&operations, has_routes));
         }
         conditions.extend(first.proxy.map(|role| equals(PROXY_ROLE_KEY, role.name())));
-        let others = || self.for_service(&first.service).map(|(operation, _)| operation);
         // A sidecar reports under the name of its service, so its spans would count each request twice.
         if first.proxy.is_none() && others().any(|other| other.proxy.is_some()) {
             conditions.push(format!("NOT {PROXY_ROLE_KEY}:*"));
@@ -225,6 +247,25 @@ impl TimeSeriesSet {
     }
 }
 
+/// Selects operations by their routes or names. The spans of a gateway's routes may have the name of another operation.
+fn name_condition(operations: &[&Operation], has_routes: bool) -> String {
+    let names = |is_route: bool| -> BTreeSet<&str> {
+        operations.iter().filter(|operation| operation.is_route == is_route).map(|operation| &*operation.name).collect()
+    };
+    let routes = names(true);
+    let others = names(false);
+    let by_route = one_of(ROUTE_KEY, routes.iter().copied());
+    let mut by_name = one_of("name", others.iter().copied());
+    if has_routes {
+        by_name = format!("{by_name} NOT {ROUTE_KEY}:*");
+    }
+    match (routes.is_empty(), others.is_empty()) {
+        (true, _) => by_name,
+        (false, true) => by_route,
+        (false, false) => format!("({by_route} OR ({by_name}))"),
+    }
+}
+
 fn peer_conditions(class: &SpanClass) -> Option<String> {
     let (_, named_by) = peer_of_class(class)?;
     (!named_by.is_empty())
@@ -235,7 +276,11 @@ fn peer_conditions(class: &SpanClass) -> Option<String> {
 ///
 /// A class has only the beginning of a URL, and of a destination with a routing key.
 fn peer_condition(key: &str, value: &str) -> String {
-    if key.contains("url") || value.ends_with(':') { phrase(key, value) } else { equals(key, value) }
+    if key.contains("url") || key.ends_with("uri") || value.ends_with(':') {
+        phrase(key, value)
+    } else {
+        equals(key, value)
+    }
 }
 
 impl TimeSeries {

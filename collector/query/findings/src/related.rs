@@ -13,6 +13,7 @@ use crate::finding::{Finding, NewPattern, PatternSource, Severity};
 use crate::operations::{Operation, spread};
 use crate::sample::{Sample, SampledSpan};
 use basics::{TextHash, Timestamp};
+use model::gateway::RequestSource;
 use model::{SpanKind, TimeRange};
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::time::Duration;
@@ -51,6 +52,8 @@ pub(crate) struct RelatedFinding {
     pub(crate) nodes: BTreeSet<Box<str>>,
     /// The queue-bridge reports its spans on behalf of a consumer.
     pub(crate) is_delivery: bool,
+    /// Its spans were made of an access log, so they share no trace with any other.
+    pub(crate) is_logged: bool,
     /// When its incident was closed after a recovery.
     pub(crate) closed: Option<Timestamp>,
 }
@@ -66,6 +69,7 @@ impl From<Finding> for RelatedFinding {
             queues,
             nodes: BTreeSet::new(),
             is_delivery: false,
+            is_logged: false,
             closed: None,
         }
     }
@@ -102,6 +106,10 @@ impl RelatedFinding {
         let bad: Vec<usize> = spans.copied().filter(|at| is_bad(*at) && is_sampled(&sample.spans[*at])).collect();
         let mut found =
             RelatedFinding::hitting(Finding::Fault(Box::new(fault)), bad.iter().map(|at| hit(&sample.spans[*at])));
+        found.is_logged = bad.first().is_some_and(|at| sample.class(*at).gateway == Some(RequestSource::AccessLog));
+        if found.is_logged {
+            found.hits.clear();
+        }
         for at in &bad {
             *found.instances.entry(sample.spans[*at].instance).or_default() += 1;
         }
@@ -295,7 +303,11 @@ impl RelatedFinding {
         // A circuit breaker opens some time after the failures began.
         let is_refused =
             [ours, others].iter().any(|fault| fault.caller.as_ref().is_some_and(|caller| caller.is_refused));
+        let is_same_route =
+            ours.is_of_routes() && ours.reporter() == others.reporter() && ours.shares_operation(others);
+        let is_tripped = is_same_route && others.is_of_routes() && (ours.is_of_breaker() || others.is_of_breaker());
         ours.refines(others)
+            || (is_tripped && is_together)
             || others.refines(ours)
             || (is_same_place && (self.finding.begins_with(&other.finding) || (is_refused && is_together)))
     }
@@ -338,6 +350,8 @@ impl RelatedFinding {
             Finding::Fault(_) if self.has_detail(DetailKind::Frequent) || self.has_detail(DetailKind::Repeats) => {
                 return false;
             }
+            // A gateway refuses by the rules of a route.
+            Finding::Fault(fault) if fault.kind == FaultKind::Refusals && fault.is_of_routes() => return false,
             Finding::Fault(fault) if fault.kind == FaultKind::Delay => return fault.called.is_none(),
             Finding::Fault(fault) if fault.caller.is_some() => None,
             Finding::Fault(fault) => fault.error.as_deref(),
@@ -405,6 +419,12 @@ impl RelatedFinding {
     /// Whether it keeps the threads or the connections of a service busy.
     fn congests(&self, other: &RelatedFinding) -> bool {
         let is_there = self.finding.service() == other.finding.service() || self.is_passed_on_by(other);
+        // A breaker opens for failures too, and its gateway's spans may report the same.
+        if other.kind() == Some(FaultKind::Breaker) {
+            let is_earlier = self.finding.since() <= other.finding.since();
+            let is_trouble = is_earlier && (self.is_delay() || self.kind() == Some(FaultKind::Failure));
+            return is_there && (is_trouble || self.fault().is_some_and(Fault::is_of_breaker));
+        }
         let is_waiting = self.is_delay() || self.kind().is_some_and(FaultKind::is_congestion);
         is_there && (is_waiting || (self.kind() == Some(FaultKind::Failure) && self.may_be_exhaustion()))
     }

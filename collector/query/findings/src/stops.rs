@@ -276,8 +276,7 @@ impl<'a> Work<'a> {
         let first = self.operations[0];
         let queue = first.peer.clone().filter(|peer| peer.kind == PeerKind::Queue);
         // Any request is a sign of life, whatever its name.
-        let nameless: Vec<Operation> =
-            self.operations.iter().map(|operation| Operation { name: "".into(), ..(*operation).clone() }).collect();
+        let nameless: Vec<Operation> = self.operations.iter().map(|operation| operation.nameless()).collect();
         let query = if queue.is_some() {
             evidence.time_series.query(self.operations.iter().copied())
         } else {

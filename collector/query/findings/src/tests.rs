@@ -5,6 +5,7 @@ mod crowds;
 mod environments;
 mod exceptions;
 mod fleet;
+mod gateways;
 mod life;
 mod live;
 mod numbers;

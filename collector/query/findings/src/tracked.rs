@@ -468,6 +468,7 @@ fn health_of_fault(
         | FaultKind::Pool
         | FaultKind::Threads
         | FaultKind::Workers
+        | FaultKind::Breaker
         | FaultKind::DeadLetters
         | FaultKind::Unsettled
         | FaultKind::Infrastructure(_) => good_if(readings.is_good(&mut fault.clone(), recent.start)),

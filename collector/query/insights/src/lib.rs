@@ -31,10 +31,10 @@ pub use exceptions::{
 };
 pub use journey::{RequestStep, StepKind, StepProxy, covered, journey};
 pub use services::{
-    Dependency, Edge, GraphResult, GroupStats, Node, NodeKind, Operation, ProxyStats, Requests, SeriesResult,
-    SeriesShape, ServiceBucket, ServicesByAddress, ServicesRequest, ServicesResult, Stats, call_target, operations,
-    peer_of_class, qualified_services, service_filter, service_graph, service_labels, service_series, services,
-    time_with_data,
+    BreakerState, ClientStats, Dependency, Edge, GraphResult, GroupStats, Node, NodeKind, Operation, ProxyStats,
+    Requests, RouteStats, RoutesRequest, RoutesResult, SeriesResult, SeriesShape, ServiceBucket, ServicesByAddress,
+    ServicesRequest, ServicesResult, Stats, call_target, operations, peer_of_class, qualified_services, routes,
+    service_filter, service_graph, service_labels, service_series, services, time_with_data,
 };
 pub use statements::{Statement, StatementCaller, StatementsRequest, StatementsResult, statements};
 pub use trace_key::trace_key;

@@ -8,12 +8,14 @@
 
 mod graph;
 mod peers;
+mod routes;
 mod series;
 
 pub use graph::{Dependency, Edge, GraphResult, Node, NodeKind, service_graph};
 pub use graph::{ServicesByAddress, call_target};
 pub use peers::peer_of_class;
 pub(crate) use peers::{read_proxy_facts, record_peer};
+pub use routes::{BreakerState, ClientStats, RouteStats, RoutesRequest, RoutesResult, routes};
 pub use series::{SeriesResult, SeriesShape, ServiceBucket, service_series};
 
 use crate::traffic::{CountScope, Selection, Senders, count};
@@ -94,6 +96,8 @@ pub struct GroupStats {
 pub struct Operation {
     /// The name.
     pub name: Box<str>,
+    /// The name is that of a gateway's route, and its spans have other names.
+    pub is_route: bool,
     /// The kind.
     pub kind: SpanKind,
 }
@@ -186,6 +190,9 @@ pub fn service_filter(service: &str) -> Filter {
     }
 }
 
+/// The service, the name, whether that is a route, and the number of the span's kind.
+type OperationKey<'a> = (Box<str>, &'a str, bool, u8);
+
 /// Like [`services`], for each operation of a service. All of its spans count, whatever their kind.
 pub fn operations(
     snapshot: &Snapshot,
@@ -195,18 +202,22 @@ pub fn operations(
 ) -> Result<ServicesResult, QueryError> {
     let traffic = count(request.for_snapshot(snapshot), CountScope::Operations(service), guard)?;
     let names = Senders::new(snapshot, request.range, guard).names;
-    let mut found: BTreeMap<(Box<str>, &str, u8), (Requests, i64)> = BTreeMap::new();
+    let mut found: BTreeMap<OperationKey<'_>, (Requests, i64)> = BTreeMap::new();
     for (class, total) in traffic.counts.totals.iter() {
         let class = &traffic.counts.classes()[class];
-        let key = (names.label(&class.service), class.name.as_deref().unwrap_or(""), class.kind.number());
+        if class.is_logged() {
+            continue;
+        }
+        let key =
+            (names.label(&class.service), class.operation().unwrap_or(""), class.route.is_some(), class.kind.number());
         let (requests, last) = found.entry(key).or_insert((Requests::default(), total.last));
         requests.absorb_weighted(&total.durations, class.weight, class.is_error);
         *last = total.last.max(*last);
     }
     let groups = found.into_iter().map(|(key, counted)| {
-        let (service, name, kind) = key;
+        let (service, name, is_route, kind) = key;
         let (requests, last) = counted;
-        let operation = Some(Operation { name: name.into(), kind: SpanKind::from_number(kind.into()) });
+        let operation = Some(Operation { name: name.into(), is_route, kind: SpanKind::from_number(kind.into()) });
         let stats = requests.stats();
         GroupStats { service, operation, stats, proxy: None, spans: stats.requests, last: Timestamp(last) }
     });

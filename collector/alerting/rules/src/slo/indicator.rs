@@ -15,7 +15,7 @@ const FAILED: &str = r#"status_code="STATUS_CODE_ERROR""#;
 pub struct Indicator {
     /// The name of the service.
     pub service: String,
-    /// The name of the request's span; empty for all.
+    /// The name of the request's span, or a gateway's route; empty for all.
     pub route: String,
     /// The deployment environment; empty for all together.
     pub environment: String,
@@ -32,48 +32,58 @@ impl Indicator {
 
     /// The query for the requests per second over a window.
     pub(super) fn request_rate(&self, window: &str) -> String {
-        format!("sum(rate({CALLS}{{{}}}[{window}]))", self.matchers())
+        self.sum(|matchers| format!("rate({CALLS}{{{matchers}}}[{window}])"))
     }
 
     /// The query for the share of bad requests in a window. It is 0 without bad requests, and empty without any requests.
     pub(super) fn error_ratio(&self, window: &str) -> String {
-        let matchers = self.matchers();
         match self.latency {
             // A service has no series of failures until its first one.
             None => format!(
-                "(sum(rate({CALLS}{{{matchers}, {FAILED}}}[{window}])) or vector(0)) / ({} > 0)",
+                "({} or vector(0)) / ({} > 0)",
+                self.sum(|matchers| format!("rate({CALLS}{{{matchers}, {FAILED}}}[{window}])")),
                 self.request_rate(window)
             ),
             // The comparison drops the NaN of an empty histogram.
             Some(latency) => format!(
-                "histogram_fraction({}, +Inf, sum(rate({LATENCY}{{{matchers}}}[{window}]))) >= 0",
-                latency.as_secs_f64()
+                "histogram_fraction({}, +Inf, {}) >= 0",
+                latency.as_secs_f64(),
+                self.sum(|matchers| format!("rate({LATENCY}{{{matchers}}}[{window}])"))
             ),
         }
     }
 
     /// The query for the number of requests in a window. Anchored windows are not extrapolated, so they add up exactly.
     pub(super) fn request_count(&self, window: &str) -> String {
-        format!("sum(increase({CALLS}{{{}}}[{window}] anchored))", self.matchers())
+        self.sum(|matchers| format!("increase({CALLS}{{{matchers}}}[{window}] anchored)"))
     }
 
     /// Like [`Indicator::request_count`], for the bad requests. It may be empty if there are none.
     pub(super) fn error_count(&self, window: &str) -> String {
-        let matchers = self.matchers();
         match self.latency {
-            None => format!("sum(increase({CALLS}{{{matchers}, {FAILED}}}[{window}] anchored))"),
+            None => self.sum(|matchers| format!("increase({CALLS}{{{matchers}, {FAILED}}}[{window}] anchored)")),
             Some(latency) => format!(
-                "(histogram_fraction({}, +Inf, sum(increase({LATENCY}{{{matchers}}}[{window}] anchored))) >= 0) * {}",
+                "(histogram_fraction({}, +Inf, {}) >= 0) * {}",
                 latency.as_secs_f64(),
+                self.sum(|matchers| format!("increase({LATENCY}{{{matchers}}}[{window}] anchored)")),
                 self.request_count(window)
             ),
         }
     }
 
-    fn matchers(&self) -> String {
+    /// Adds up an expression over its requests. `or` takes a series once whose span name and route both match.
+    fn sum(&self, with_matchers: impl Fn(&str) -> String) -> String {
+        let by_name = with_matchers(&self.matchers("span_name"));
+        if self.route.is_empty() {
+            return format!("sum({by_name})");
+        }
+        format!("sum({by_name} or {})", with_matchers(&self.matchers("route")))
+    }
+
+    fn matchers(&self, route_label: &str) -> String {
         let mut matchers = vec![service_matchers(&self.service), r#"is_request!="false""#.to_owned()];
         if !self.route.is_empty() {
-            matchers.push(equals("span_name", &self.route));
+            matchers.push(equals(route_label, &self.route));
         }
         match self.environment.as_str() {
             "" => {}

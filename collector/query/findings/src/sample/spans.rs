@@ -8,6 +8,7 @@ use engine::{AttributeColumn, Batch, RestColumn};
 use executor::scanning::{Accumulator, ENTRY_BYTES, HeldMemory, Matches, ParallelAccumulator, Stop, scan_all};
 use executor::{QueryError, QueryGuard};
 use model::conventions::{GRPC_STATUS, HTTP_STATUS, INSTANCE};
+use model::gateway::GATEWAY_TIME_KEY;
 use model::{AddedAttribute, Filter, SpanKind, Stream, Value};
 use record_store::traffic::{ClassColumns, Classifier, Detail, Names, linked_keys, pairing_key};
 use std::collections::{BTreeMap, HashMap};
@@ -52,6 +53,8 @@ pub(crate) struct SampledSpan {
     pub(crate) instance: u64,
     /// Its message was delayed on purpose.
     pub(crate) is_scheduled: bool,
+    /// It is a gateway's request, and has spent most of its time there.
+    pub(crate) is_held_by_gateway: bool,
     pub(crate) is_in_slice: bool,
     /// Its descendants were read too.
     pub(crate) is_whole: bool,
@@ -206,6 +209,12 @@ impl Accumulator for Reader {
         let links = if has_consumers { Some(spans.added(AddedAttribute::Links)?) } else { None };
         let messages =
             if has_errors && has_consumers { Some(spans.added(AddedAttribute::StatusMessage)?) } else { None };
+        let has_gateway = rows.iter().any(|(_, class)| classes[*class].outcome.is_some());
+        let gateway_times = if has_gateway {
+            Some(columns.read(|columns| Attributes::new(columns.batch(), &[GATEWAY_TIME_KEY]))?)
+        } else {
+            None
+        };
         let streams = columns.streams();
         let stream_indexes = columns.stream_indexes()?;
         let mut instances: Vec<Option<u64>> = vec![None; streams.len()];
@@ -239,6 +248,7 @@ impl Accumulator for Reader {
             let stream = stream_indexes[row] as usize;
             let instance =
                 *instances[stream].get_or_insert_with(|| instance_key(&mut self.instances, &streams[stream]));
+            let gateway_time = gateway_times.as_ref().and_then(|times| times.values(row).next());
             self.spans.push(SampledSpan {
                 trace_id: *trace_id,
                 key: pairing_key(trace_id, &span_ids[row]),
@@ -251,6 +261,7 @@ impl Accumulator for Reader {
                 cause: cause.and_then(|cause| self.causes.index(cause)),
                 instance,
                 is_scheduled: is_consumer && scheduled.values(row).next().is_some(),
+                is_held_by_gateway: matches!(gateway_time, Some((_, Value::Int(nanos))) if nanos > durations[row] / 2),
                 is_in_slice: false,
                 is_whole: false,
             });

@@ -297,6 +297,7 @@ impl<'a> Graph<'a> {
             let child = &classes[link.child];
             let durations = SampledDurations { durations, weight: call_weight(link.relation, parent, child) };
             match link.relation {
+                _ if parent.is_logged() => {}
                 Relation::Unanswered if has_cache_clients && is_cache_proxy_span(parent) => {}
                 Relation::Unanswered => graph.add_unanswered(parent, durations),
                 Relation::Call => graph.add_call(parent, child, durations),
@@ -321,7 +322,7 @@ impl<'a> Graph<'a> {
         if is_counted || class.is_request() {
             node.requests.absorb_weighted(&total.durations, class.weight, class.is_error);
         }
-        if class.proxy.is_none() {
+        if class.proxy.is_none() || class.is_logged() {
             return;
         }
         let proxy = node.proxy();

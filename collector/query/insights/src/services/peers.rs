@@ -1,10 +1,11 @@
 //! Reads a span's peer from its record: a callee that sends no spans itself.
 
+use model::gateway::UPSTREAM_KEY;
 use model::{PEER_KEYS, PROXY_KEYS, Peer, PeerKind, ProxyFacts, ProxyRefusal, ProxyRole, Record, SpanKind, Value};
 use record_store::traffic::SpanClass;
 
 /// The attributes in which a proxy names the target of a request.
-const UPSTREAM_KEYS: [&str; 4] = ["upstream_cluster", "server.address", "http.authority", "http.host"];
+const UPSTREAM_KEYS: [&str; 5] = ["upstream_cluster", UPSTREAM_KEY, "server.address", "http.authority", "http.host"];
 
 /// Attributes and their values.
 pub(crate) type NamedBy = Vec<(&'static str, Box<str>)>;

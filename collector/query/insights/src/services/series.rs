@@ -95,7 +95,9 @@ pub fn service_series(
     let classes = traffic.counts.classes();
     let slots: Vec<(u32, i64, &Slot)> = traffic.counts.time_series.iter().collect();
     let mut by_operation = BTreeMap::<_, Vec<(i64, &Slot)>>::new();
-    let operation_of = |class: &SpanClass| (names.label(&class.service), class.name.clone(), class.proxy.is_some());
+    let operation_of = |class: &SpanClass| {
+        (names.label(&class.service), class.operation().map(Box::<str>::from), class.proxy.is_some())
+    };
     for of_class in slots.chunk_by(|left, right| left.0 == right.0) {
         let class = &classes[of_class[0].0];
         if !class.is_error && !class.kind.is_call() {
@@ -108,6 +110,7 @@ pub fn service_series(
     for of_class in slots.chunk_by(|left, right| left.0 == right.0) {
         let class = &classes[of_class[0].0];
         let layer = match (class.proxy, class.kind.is_call()) {
+            _ if class.is_logged() => continue,
             _ if class.is_request() => OWN,
             (Some(ProxyRole::Inbound), false) => SIDECAR,
             (Some(ProxyRole::Gateway), true) => ATTEMPTS,
@@ -118,8 +121,7 @@ pub fn service_series(
             continue;
         }
         let slow_from = slow_steps.get(&operation_of(class)).copied().flatten();
-        let of_operation =
-            shape.service.map(|_| operations.entry(class.name.as_deref().unwrap_or("").into()).or_default());
+        let of_operation = shape.service.map(|_| operations.entry(class.operation().unwrap_or("").into()).or_default());
         for buckets in [Some(services.entry(label).or_default()), of_operation].into_iter().flatten() {
             for (_, start, slot) in of_class {
                 let seen = &mut buckets.entry(*start).or_default()[layer];

@@ -3,6 +3,7 @@
 use super::UNUSABLE_SUMMARY;
 use executor::QueryGuard;
 use executor::scanning::{Accumulator, HeldMemory, Matches, ParallelAccumulator, Stop, SummarizedPiece, scan_all};
+use model::gateway::{OUTCOME_KEY, ROUTE_KEY};
 use model::{
     AddedAttribute, Environment, Field, Filter, PEER_KEYS, PROXY_KEYS, PROXY_ROLE_KEY, Peer, RecordField, Signal,
     TimeRange,
@@ -50,8 +51,11 @@ impl OperationTables {
             let Some(table) = piece.table_of_all_environments(number, guard)? else { return Ok(None) };
             totals.absorb_table(&table.bytes, classes).ok_or(UNUSABLE_SUMMARY)?;
         }
+        let ignores_names =
+            uses_only(&self.filter, &|field| !matches!(field, Field::Body | Field::Record(RecordField::Name)));
         let lacks_names = totals.iter().map(|(class, _)| &classes[class]).any(|class| {
-            class.name.is_none() && (*class.service.name == *service || class.service.has_qualified_name(service))
+            let is_named = class.name.is_some() || (class.route.is_some() && ignores_names);
+            !is_named && (*class.service.name == *service || class.service.has_qualified_name(service))
         });
         if lacks_names || (piece.is_mixed() && totals.iter().any(|(class, _)| classes[class].environment.is_none())) {
             return Ok(None);
@@ -88,6 +92,7 @@ fn is_about_classes(filter: &Filter) -> bool {
     let is_proxy = requires_value(conditions, Field::Attribute(PROXY_ROLE_KEY.into()), |_| true);
     uses_only(filter, &|field| match field {
         Field::Service | Field::Body | Field::Record(RecordField::Kind | RecordField::Name) => true,
+        Field::Attribute(key) if [ROUTE_KEY, OUTCOME_KEY].contains(&&**key) => true,
         Field::Attribute(key) if PEER_KEYS.contains(&&**key) => is_call && !Peer::is_particular(key),
         Field::Attribute(key) if **key == *AddedAttribute::Uncounted.key() => is_call,
         Field::Attribute(key) => **key == *PROXY_ROLE_KEY || (is_proxy && PROXY_KEYS.contains(&&**key)),
