@@ -206,7 +206,7 @@ fn query_strings(path: &str, ids: &[String; 2]) -> Vec<String> {
         "/api/v1/gate" => &["service=bank", "service=bank&since=-1h"],
         "/api/v1/dashboards/show" => &["name=Shop"],
         "/api/v1/dashboards/export" => &["name=Shop", "name=Shop&format=grafana"],
-        "/api/v1/diff/side" | "/api/v1/services/runtime" => &["service=bank"],
+        "/api/v1/diff/side" | "/api/v1/services/runtime" | "/api/v1/services/routes" => &["service=bank"],
         "/api/v1/slos/budget" => &["name=bank-available"],
         "/api/v1/infrastructure/details" => &["host=node-1", "service=bank"],
         "/api/v1/logs/compare" => &["selected=level:error"],

@@ -1,5 +1,6 @@
 //! `outrigger services`: shows the requests, errors and latency of services, of their operations, or of their calls.
 
+mod routes;
 mod runtime;
 
 use crate::client::api::{decode, encoded};
@@ -27,6 +28,12 @@ pub(crate) struct ServicesArgs {
     /// Show the instances of the service, with their heaps, garbage collection, threads and connection pools
     #[arg(long, requires = "service")]
     runtime: bool,
+    /// Show the routes of a gateway, with their outcomes, breakers and clients
+    #[arg(long, requires = "service", conflicts_with = "runtime")]
+    routes: bool,
+    /// With --routes, count only the requests of this client
+    #[arg(long, requires = "routes")]
+    client: Option<String>,
     #[command(flatten)]
     times: TimesArgs,
     #[command(flatten)]
@@ -44,6 +51,15 @@ pub(crate) async fn run(args: ServicesArgs) -> Result<(), Failure> {
         parameters.push(("service", service.clone()));
         let json = get(&args.connection.resolve(), "/api/v1/services/runtime", &parameters, "").await?;
         return runtime::show(service, &json, args.output.json);
+    }
+    if let Some(service) = &args.service
+        && args.routes
+    {
+        let mut parameters = args.times.parameters();
+        parameters.push(("service", service.clone()));
+        parameters.extend(args.client.clone().map(|client| ("client", client)));
+        let json = get(&args.connection.resolve(), "/api/v1/services/routes", &parameters, "").await?;
+        return routes::show(&json, args.output.json);
     }
     let path = match &args.service {
         Some(service) => format!("/api/v1/services/{}/operations", encoded(service)),

@@ -123,7 +123,7 @@ pub struct Account {
     #[serde(default)]
     pub rules: Vec<RuleEffect>,
     /// Records that were received since the process started, by protocol: `otlp`, `remote_write`, `loki`, `elasticsearch`,
-    /// `zipkin`, `syslog`, `scrape`, `file` for `outrigger send`, or `rule` for recorded samples.
+    /// `zipkin`, `syslog`, `scrape`, `file` for `outrigger send`, `rule` for recorded samples, or `access_log` for the requests of gateways.
     #[serde(default)]
     pub received_by_protocol: BTreeMap<String, u64>,
     pub is_balanced: bool,

@@ -25,6 +25,7 @@ pub mod expiry;
 pub mod fields;
 pub mod findings;
 pub mod gate;
+pub mod gateways;
 pub mod incidents;
 pub mod infrastructure;
 pub mod ingestion;

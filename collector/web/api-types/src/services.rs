@@ -66,6 +66,8 @@ pub struct Operations<'a> {
 #[schemars(rename = "OperationFigures")]
 pub struct OperationStats<'a> {
     pub name: Cow<'a, str>,
+    /// The name is that of a gateway's route. Its spans have it in `outrigger.route`.
+    pub is_route: bool,
     /// The span kind; empty if unspecified.
     pub kind: Cow<'static, str>,
     #[serde(flatten)]

@@ -1,6 +1,8 @@
 //! `GET /api/v1/services`, `…/services/series`, `…/services/{service}/operations` and `…/services/graph`: how requests went,
 //! and which service calls which.
 
+mod gateway;
+
 use crate::limits::BUCKETS_DEFAULT;
 use crate::records::histogram::{parse_interval, round_interval};
 use api_core::access::Access;
@@ -75,6 +77,8 @@ pub(crate) fn declare(routes: &mut Routes) {
     .json::<Operations<'_>>(200, "The operations; each of their spans counts as a request.");
     routes.add(operation.errors(QUERY_ERRORS), get_operations);
 
+    gateway::declare(routes);
+
     let operation = Operation::get("/api/v1/services/graph", "The service graph")
         .named("services", "get_service_graph")
         .json::<ServiceGraph<'_>>(200, "Services, with the databases, caches, queues and servers that they call.")
@@ -147,6 +151,7 @@ fn operations(ctx: &QueryContext<'_>, service: String, params: ServicesParams) -
         let operation = group.operation.as_ref()?;
         Some(OperationStats {
             name: Cow::Borrowed(&operation.name),
+            is_route: operation.is_route,
             kind: operation.kind.name().into(),
             stats: service_stats(group, known),
         })

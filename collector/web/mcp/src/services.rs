@@ -2,6 +2,7 @@
 
 use crate::arguments::{Call, address, encoded, within};
 use crate::report::Report;
+use api_types::gateways::{GatewayRoute, GatewayRoutes};
 use api_types::names::{MessageHit, Names};
 use api_types::services::{Operations, RequestStats, ServiceGraph, Services};
 use axum::body::Bytes;
@@ -15,6 +16,7 @@ pub(crate) fn targets(call: &Call) -> Result<Vec<String>, ApiError> {
         service => vec![
             call.target(&format!("services/{}/operations", encoded(service)), &[]),
             call.target("services/graph", &[]),
+            call.target("services/routes", &[("service", service), ("client", call.text("client"))]),
         ],
     })
 }
@@ -66,8 +68,15 @@ pub(crate) fn report(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
         "patterns",
         within(call.range, json!({ "q": format!("{q} level>=warn") })),
     );
+    let gateway: GatewayRoutes<'_> = from_slice(&bodies[2])?;
+    report.note_completeness(&gateway.effort.cut_short);
+    if !gateway.routes.is_empty() {
+        report.add("routes", by_errors(gateway.routes.iter().map(|route| (route_row(route), &route.requests))));
+        report.add("clients", gateway.clients.iter().map(|client| json!(client)).collect::<Vec<_>>());
+    }
     let operations = operations
         .iter()
+        .filter(|operation| !operation.is_route)
         .map(|operation| (json!({ "name": operation.name, "kind": operation.kind }), &operation.stats.requests));
     let callers = graph.edges.iter().filter(|edge| edge.to == service);
     let callees = graph.edges.iter().filter(|edge| edge.from == service);
@@ -75,6 +84,14 @@ pub(crate) fn report(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
     report.add("callers", by_errors(callers.map(|edge| (json!({ "from": edge.from }), &edge.requests))));
     report.add("callees", by_errors(callees.map(|edge| (json!({ "to": edge.to }), &edge.requests))));
     Ok(report)
+}
+
+fn route_row(route: &GatewayRoute<'_>) -> Value {
+    let outcomes = route.outcomes.iter().map(|count| (count.outcome.to_string(), json!(count.requests)));
+    json!({
+        "route": route.route, "upstreams": route.upstreams, "outcomes": Value::Object(outcomes.collect()), "breaker": route.breaker,
+        "gateway_p95_nano": route.gateway_p95_nano, "upstream_p95_nano": route.upstream_p95_nano, "clients": route.clients,
+    })
 }
 
 /// Those with most errors first, then those with most requests.

@@ -120,8 +120,11 @@ pub(crate) static TOOLS: [Tool; 14] = [
     Tool {
         name: "services",
         description: "Requests, errors and latency of all services that send spans; or the operations, callers and \
-                      callees of one.",
-        parameters: &[optional("service", Kind::Text, "The name of one service.")],
+                      callees of one. For a gateway also its routes and clients.",
+        parameters: &[
+            optional("service", Kind::Text, "The name of one service."),
+            optional("client", Kind::Text, "One client of a gateway."),
+        ],
         has_range: true,
         targets: services::targets,
         report: services::report,

@@ -2019,6 +2019,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/services/routes": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The routes and the clients of an API gateway */
+        get: operations["list_gateway_routes"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/services/runtime": {
         parameters: {
             query?: never;
@@ -3505,7 +3522,7 @@ export interface components {
             received: number;
             /**
              * @description Records that were received since the process started, by protocol: `otlp`, `remote_write`, `loki`, `elasticsearch`,
-             *     `zipkin`, `syslog`, `scrape`, `file` for `outrigger send`, or `rule` for recorded samples.
+             *     `zipkin`, `syslog`, `scrape`, `file` for `outrigger send`, `rule` for recorded samples, or `access_log` for the requests of gateways.
              * @default {}
              */
             received_by_protocol: {
@@ -4405,7 +4422,7 @@ export interface components {
              */
             is_sampled_unevenly: boolean;
             /** @enum {string} */
-            kind: "failure" | "delay" | "refusals" | "wait" | "missing" | "silence" | "traffic" | "backlog" | "down" | "cpu" | "memory" | "heap" | "gc" | "pool" | "threads" | "workers" | "instance" | "dead_letters" | "unsettled" | "out_of_memory" | "crash_loop" | "rollout" | "unavailable" | "node_not_ready" | "node_pressure" | "disk" | "volume" | "host_cpu" | "host_memory";
+            kind: "failure" | "delay" | "refusals" | "wait" | "missing" | "silence" | "traffic" | "backlog" | "down" | "cpu" | "memory" | "heap" | "gc" | "pool" | "threads" | "workers" | "instance" | "dead_letters" | "unsettled" | "out_of_memory" | "crash_loop" | "rollout" | "unavailable" | "node_not_ready" | "node_pressure" | "disk" | "volume" | "host_cpu" | "host_memory" | "breaker";
             /**
              * @description The one value of an attribute that is affected, if the other spans of these operations are fine. `during`, `before` and
              *     `q` then refer to the spans with that value. `before` has no spans if the value is a new version or instance.
@@ -4821,6 +4838,88 @@ export interface components {
              * @description When the new version first appeared.
              */
             since: string;
+        };
+        /** @description Stored spans are counted, as in a search. */
+        GatewayClient: {
+            client: string;
+            /**
+             * Format: uint64
+             * @description Requests that were rate-limited or not authorised.
+             */
+            refused: number;
+            /** Format: uint64 */
+            requests: number;
+        };
+        GatewayRoute: {
+            /**
+             * @description `open` at the end of the range, or `recovered` since. Null if no circuit breaker has refused a request.
+             * @enum {string|null}
+             */
+            breaker: "open" | "recovered" | null;
+            /** @description The three with most requests. */
+            clients: components["schemas"]["GatewayClient"][];
+            /** Format: uint64 */
+            errors: number;
+            /**
+             * Format: int64
+             * @description The time in the gateway, and that of its upstream. Both are null if the gateway does not report the upstream's time.
+             */
+            gateway_p95_nano: number | null;
+            /** @description Only those that occurred. */
+            outcomes: components["schemas"]["OutcomeCount"][];
+            /**
+             * Format: int64
+             * @description Percentiles are accurate to half a per cent, and null without requests.
+             */
+            p50_nano: number | null;
+            /** Format: int64 */
+            p95_nano: number | null;
+            /** Format: int64 */
+            p99_nano: number | null;
+            /** @description Present where a sidecar or a gateway reports spans. */
+            proxy?: components["schemas"]["ProxyLayer"];
+            /**
+             * Format: double
+             * @description Over the part of the range since the oldest stored span; null while that is under ten seconds.
+             */
+            rate_per_s: number | null;
+            /** Format: uint64 */
+            requests: number;
+            /** @description Its name, or the template of its paths. */
+            route: string;
+            /** Format: int64 */
+            upstream_p95_nano: number | null;
+            /** @description Up to five. */
+            upstreams: string[];
+        };
+        GatewayRoutes: {
+            /** Format: uint64 */
+            client_count: number;
+            /** @description The 20 with most refusals, and then with most requests. */
+            clients: components["schemas"]["GatewayClient"][];
+            cut_short: components["schemas"]["CutShortReason"];
+            explain?: components["schemas"]["Explanation"];
+            /** @description The collectors whose data may be missing. Absent when there are none. */
+            missing?: components["schemas"]["MissingCollector"][];
+            /** @description The search for all of these requests, among spans. */
+            q: string;
+            range: components["schemas"]["Range"];
+            /** @description Those with most requests first. Empty for a service that is no gateway. */
+            routes: components["schemas"]["GatewayRoute"][];
+            /**
+             * @description Ingestion rules have kept only a share of the records that a search is about, so it may lack some, and its counts are those
+             *     of the kept ones. Absent otherwise.
+             */
+            sampled?: boolean;
+            /**
+             * Format: uint64
+             * @description Records that were examined.
+             */
+            scanned: number;
+            /** @description What the figures come from. There are two if the gateway has begun or stopped to send spans within the range. */
+            sources: ("spans" | "access_log")[];
+            /** Format: double */
+            took_ms: number;
         };
         /** @description Calls from one node to another, as the caller saw them. */
         GraphEdge: {
@@ -5780,6 +5879,8 @@ export interface components {
         OperationFigures: {
             /** Format: uint64 */
             errors: number;
+            /** @description The name is that of a gateway's route. Its spans have it in `outrigger.route`. */
+            is_route: boolean;
             /** @description The span kind; empty if unspecified. */
             kind: string;
             /**
@@ -5832,6 +5933,12 @@ export interface components {
             scanned: number;
             /** Format: double */
             took_ms: number;
+        };
+        OutcomeCount: {
+            /** @enum {string} */
+            outcome: "served" | "upstream_failed" | "upstream_unreachable" | "breaker_open" | "fallback" | "rate_limited" | "unauthorised" | "no_route" | "client_gave_up" | "gateway_failed";
+            /** Format: uint64 */
+            requests: number;
         };
         /** @description One chart or table. */
         Panel: {
@@ -6704,7 +6811,7 @@ export interface components {
             /** @description The eight highest, in the order of their names. */
             lines: components["schemas"]["RuntimeLine"][];
             /** @enum {string} */
-            name: "heap" | "heap_after_gc" | "gc_time" | "gc_count" | "threads" | "workers" | "pool" | "pool_waiting" | "memory" | "cpu";
+            name: "heap" | "heap_after_gc" | "gc_time" | "gc_count" | "threads" | "workers" | "pool" | "pool_waiting" | "breakers" | "memory" | "cpu";
             /**
              * Format: uint
              * @description How many lower lines are left out.
@@ -13419,6 +13526,51 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["ServiceGraph"];
+                };
+            };
+            400: components["responses"]["Error"];
+            401: components["responses"]["Error"];
+            403: components["responses"]["Error"];
+            413: components["responses"]["Error"];
+            503: components["responses"]["Error"];
+        };
+    };
+    list_gateway_routes: {
+        parameters: {
+            query: {
+                /** @description Only the requests of this client. */
+                client?: string;
+                /** @description The end of the range, exclusive; open by default. */
+                end?: string | number;
+                /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
+                explain?: boolean;
+                /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
+                q?: string;
+                /** @description The gateway. */
+                service: string;
+                /**
+                 * @description How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+                 *     the last hour.
+                 */
+                since?: string;
+                /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                start?: string | number;
+                /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
+                tz?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description For each route its requests by outcome, their time, its breaker and its clients. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["GatewayRoutes"];
                 };
             };
             400: components["responses"]["Error"];

@@ -128,7 +128,7 @@ export const readGraph = (params: Params, signal: AbortSignal) =>
   getJson('/api/v1/services/graph', params, signal) as Promise<Graph>;
 export const readOperations = (service: string, params: Params, signal: AbortSignal) =>
   getJson(`/api/v1/services/${encodeURIComponent(service)}/operations`, params, signal) as Promise<{
-    operations: (Figures & { name: string; kind: string })[];
+    operations: (Figures & { name: string; kind: string; is_route: boolean })[];
   }>;
 
 type Table = Schemas['QueryTable'];

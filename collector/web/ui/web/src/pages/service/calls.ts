@@ -7,7 +7,7 @@ import { readGraph, readOperations, type Figures, type Graph } from '../../lib/s
 /** Buckets of the chart. */
 export const BUCKETS = 120;
 
-export type Operation = Figures & { name: string; kind: string; usually: number | null };
+export type Operation = Figures & { name: string; kind: string; is_route: boolean; usually: number | null };
 
 export interface Neighbour extends Figures {
   name: string;

@@ -19,6 +19,7 @@ import { destination, summarise, toStatements } from '../../components/finding-t
 import { ServiceSlos } from '../../components/slos';
 import { TimePicker } from '../../components/time-picker';
 import { faultsOf, portraitOf } from './calls';
+import { Gateway } from './gateway';
 import { Instances, recordsOf } from './instances';
 import { Neighbours, Sidecar } from './neighbours';
 import { RuntimeCharts } from './runtime';
@@ -157,6 +158,9 @@ function Service({ service }: { service: string }) {
                 portrait.value.operations.length === 0 && <p class="remark">{text().noSpans}</p>
               )}
               {series && <Versions versions={versions} range={within} />}
+              {portrait.value.operations.some(({ is_route }) => is_route) && (
+                <Gateway service={service} q={chosen?.q} range={within} of={of} />
+              )}
               {cutShort && <PartialNotice reason={cutShort} onward={again} />}
             </>
           )}

@@ -29,6 +29,7 @@ const REACH: Partial<Record<RuntimeChart['name'], number>> = {
   gc_time: 0.01,
   pool: 1,
   pool_waiting: 1,
+  breakers: 1,
 };
 
 interface RuntimeProps {

@@ -9,6 +9,7 @@ import { condition } from '../../lib/query-syntax';
 import { Requests } from '../../components/sparkline';
 import { rateText, took } from '../../components/finding-text';
 import type { Portrait } from './calls';
+import { ROUTE } from './gateway-calls';
 import { text } from './texts';
 
 /** Rows of a table before it is unfolded, and rows that each click adds. */
@@ -67,10 +68,10 @@ export function Operations({
           </tr>
         </thead>
         <tbody>
-          {rows.map(({ name, kind, requests, errors, rate_per_s, p50_nano, p95_nano, usually }) => {
+          {rows.map(({ name, kind, is_route, requests, errors, rate_per_s, p50_nano, p95_nano, usually }) => {
             const traces = (and = '', order = '') =>
               href('/traces', {
-                q: `${own} ${condition('name', name)}${and}`,
+                q: `${own} ${is_route ? `${condition('kind', kind)} ${condition(ROUTE, name)}` : condition('name', name)}${and}`,
                 order,
               });
             const series = kind === 'client' || kind === 'producer' ? undefined : course.operations.get(name);
