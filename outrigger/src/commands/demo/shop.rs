@@ -101,7 +101,8 @@ impl Shop {
         let mut request = Request::new(&mut self.rng, emitted, self.incidents);
         match kind {
             25..55 if self.incidents.has(Incident::SlowTenant) => request.list_invoices(at),
-            0..45 => request.view_product(at),
+            0..2 => request.crawl(at),
+            2..45 => request.view_product(at),
             45..75 => request.view_cart(at),
             75.. => {
                 self.orders += 1;

@@ -100,6 +100,8 @@ const CARDS: Peer =
     Peer { name: "POST", attributes: &[("http.request.method", "POST"), ("server.address", "cards.example")] };
 const SMTP: Peer = Peer { name: "send", attributes: &[("server.address", "smtp.example")] };
 
+/// The address of the client that exceeds its rate limit.
+const CRAWLER: &str = "198.51.100.7";
 /// The total number of attempts by the gateway.
 const ATTEMPTS: u32 = 5;
 /// The network latency between two services.
@@ -188,6 +190,19 @@ impl<'s> Request<'s> {
                 }
             },
         );
+    }
+
+    /// A crawler asks for a product. It is over its rate limit for two requests of three.
+    pub(super) fn crawl(&mut self, at: i64) {
+        CRAWLER.clone_into(&mut self.client);
+        if self.rng.u8(..3) == 0 {
+            return self.view_product(at);
+        }
+        let request_line = format!("GET /products/{}", self.rng.u32(1_000..6_000));
+        self.serve("GET /products/{sku}", "/products/{sku}", &request_line, at, |_, _, at| WorkOutcome {
+            at,
+            failed: Some((429, String::new())),
+        });
     }
 
     /// The gateway calls an instance of `thumbs`, which refuses the connection while it restarts.
@@ -301,12 +316,15 @@ impl<'s> Request<'s> {
         let end = ended.at + LATENCY;
         let client = self.client.clone();
         self.set(root, "http.route", route);
+        self.set(root, "outrigger.route", name);
         self.set(root, "http.response.status_code", status);
         self.set(root, "client.address", client.as_str());
-        let severity = if ended.failed.is_some() { Severity::Error } else { Severity::Info };
+        // A refusal is no failure of the gateway.
+        let error = ended.failed.filter(|(status, _)| *status >= 500).map(|(_, why)| why);
+        let severity = if error.is_some() { Severity::Error } else { Severity::Info };
         let text = format!("{request_line} answered {status} in {} ms to {client}", milliseconds(end - at));
         self.log(root, end, severity, text, vec![("http.route", json!(route))]);
-        self.close(root, end, ended.failed.map(|(_, why)| why));
+        self.close(root, end, error);
     }
 
     /// One service calls another, which does the work.

@@ -40,6 +40,14 @@ fn a_trace_begins_with_one_span_of_the_gateway() {
 }
 
 #[test]
+fn only_the_crawler_is_rate_limited() {
+    let emitted = hour(2);
+    let refused: Vec<&Span> = emitted.spans.iter().filter(|span| has(span, "http.response.status_code", 429)).collect();
+    assert!((60..130).contains(&refused.len()), "{}", refused.len());
+    assert!(refused.iter().all(|span| has(span, "client.address", "198.51.100.7") && span.error.is_none()));
+}
+
+#[test]
 fn one_seed_makes_one_shop() {
     assert_eq!(hour(7), hour(7));
     assert_ne!(hour(7), hour(8));
