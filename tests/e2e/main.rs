@@ -28,6 +28,7 @@ mod findings;
 mod first_steps;
 mod forward;
 mod gate;
+mod gateways;
 mod histograms;
 mod incident;
 mod infrastructure;

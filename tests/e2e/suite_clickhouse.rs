@@ -5,6 +5,7 @@ mod contract;
 #[path = "../../collector/query/executor/src/tests/language_page/examples.rs"]
 mod examples;
 mod faults;
+mod gateways;
 mod messages;
 mod moving;
 mod operation;

@@ -571,6 +571,18 @@ pub(crate) const SUITES: &[Suite] = &[
         ..USUAL
     },
     Suite {
+        name: "gateways",
+        summary: "counts and notifications for shuffled faults behind Spring Cloud Gateway, Envoy, Traefik, nginx and HAProxy",
+        // It does not fit the hour of `--all`.
+        tier: Tier::Nightly,
+        budget: seconds(460),
+        installation: seconds(120),
+        load: Load::OneCore,
+        subjects: &["codecs", "insights", "findings"],
+        needs: &[LINUX, MICROMAMBA, Need::Node, PYTHON, JAVA, MAVEN, NGINX, HAPROXY, REAL_SENDERS, GATEWAYS],
+        ..USUAL
+    },
+    Suite {
         name: "sloth",
         summary: "the ratios and alerts of SLOs, beside those of Sloth's rules on the same traffic",
         // The build of Sloth does not fit the hour of `--all`.

@@ -14,7 +14,7 @@ use testkit::outrigger_process::ProcessPlan;
 use tests::environment::{is_soak, rounds};
 
 /// Each with its query, if it takes one.
-const REQUESTS: [(&str, &str); 40] = [
+const REQUESTS: [(&str, &str); 41] = [
     ("/api/v1/logs/search?limit=300&q=", "level:error"),
     ("/api/v1/logs/search?limit=300&q=", "card NOT service=gateway"),
     ("/api/v1/logs/histogram?interval=1m&q=", "*"),
@@ -44,6 +44,7 @@ const REQUESTS: [(&str, &str); 40] = [
     ("/api/v1/services?q=", "NOT deployment.environment.name:* NOT deployment.environment:*"),
     ("/api/v1/services?", ""),
     ("/api/v1/services/graph?", ""),
+    ("/api/v1/services/routes?service=gateway&", ""),
     ("/api/v1/spans/durations?interval=5m&q=", "*"),
     ("/api/v1/spans/query?q=", "* | stats min(time), max(time), avg(duration), count_distinct(trace_id) by service"),
     ("/tempo/api/metrics/query_range?step=5m&q=", "{ kind = server } | rate() by (status, resource.service.name)"),

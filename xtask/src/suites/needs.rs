@@ -87,6 +87,7 @@ pub(super) const LOG_WRITERS: Need =
     Script("tests/real-input/log-files/prepare.sh", "Tomcat, Spring Boot, Logback, Log4j and zap");
 pub(super) const LIBRARY: Need = Script("tests/real-input/incidents/prepare.sh", "Django, Celery and Express");
 pub(super) const SPRING: Need = Script("tests/real-input/spring/prepare.sh", "Spring Boot, the Java agent, and Go");
+pub(super) const GATEWAYS: Need = Script("tests/real-input/gateways/prepare.sh", "Spring Cloud Gateway and Traefik");
 pub(super) const MCP_CLIENTS: Need = Script("tests/real-input/mcp/prepare.sh", "the official MCP clients");
 pub(super) const SHOP: Need = Script("examples/shop/prepare.sh", "the packages of examples/shop");
 pub(super) const OBJECT_STORES: Need = Script("tests/real-input/stores/prepare.sh", "MinIO and SeaweedFS");

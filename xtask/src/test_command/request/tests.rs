@@ -19,8 +19,8 @@ fn suites_are_chosen_by_name_or_group_and_durability_runs_first() {
 }
 
 #[test]
-fn nightly_runs_every_suite_in_its_long_form_and_all_leaves_out_only_sloth_and_macos() {
-    assert_eq!([chosen("--all"), vec!["sloth", "macos"]].concat(), chosen("nightly"));
+fn nightly_runs_every_suite_in_its_long_form_and_all_leaves_out_only_three() {
+    assert_eq!([chosen("--all"), vec!["gateways", "sloth", "macos"]].concat(), chosen("nightly"));
     assert_eq!(chosen("nightly").len(), SUITES.len());
     assert_eq!(parse("nightly").unwrap().form(), Form::Long);
     assert_eq!(parse("failover --long").unwrap().form(), Form::Long);

@@ -1,0 +1,25 @@
+//! A gateway's requests count once, although its spans and its access log reach different collectors.
+
+use super::Fleet;
+use crate::calls::send_json;
+use crate::endings::balanced_spans;
+use crate::gateways::{SPRING_ROUTES, access_log, has_routes, send_spring_requests};
+use testkit::eventually;
+
+#[test]
+#[ignore = "suite clickhouse"]
+fn a_collector_stops_counting_an_access_log_once_another_has_stored_the_spans() {
+    let fleet = Fleet::for_one_server();
+    let [of_spans, of_logs] = [fleet.start("a"), fleet.start("b")];
+    send_spring_requests(&of_spans);
+    has_routes(&of_logs, "service=gateway", &SPRING_ROUTES);
+
+    let counted = || balanced_spans(&of_logs).received;
+    send_json(&of_logs, "/v1/logs", &access_log("gateway", &[("/pay/1", 200)]));
+    assert_eq!(counted(), 1);
+    eventually("a line of the access log makes no span", || {
+        let before = counted();
+        send_json(&of_logs, "/v1/logs", &access_log("gateway", &[("/pay/1", 200)]));
+        (counted() == before).then_some(())
+    });
+}
