@@ -251,3 +251,14 @@ async fn a_sender_with_levels_in_an_unusual_place_is_given_the_rule_that_reads_t
     assert_eq!(with_rule.found("level:error").await.len(), 10, "{rule}");
     assert!(advice(&with_rule).await.iter().all(|advice| !advice.contains("level")));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_gateway_is_told_that_its_access_log_lacks_the_duration_and_nothing_once_it_has_one() {
+    let collector = Harness::start();
+    let line = r#"10.0.0.7 - - [09/Jan/2027:10:00:00 +0000] "GET /pay/7 HTTP/1.1" 200 2 "-" "curl""#;
+    let record = |line: &str| json!({ "timeUnixNano": nanos(9_000), "body": { "stringValue": line } });
+    send_logs(&collector, "nginx", 20, record(line)).await;
+    let timed = format!("{line} request_time=0.004");
+    send_logs(&collector, "nginx-timed", 20, record(&timed)).await;
+    assert_eq!(advice(&collector).await, ["no_duration nginx 20"]);
+}

@@ -41,14 +41,18 @@ class Site:
         self.folder = folder / name
         self.folder.mkdir()
         self.cleanup = cleanup
-        self.ports = {name: next(ports) for name in ("web", "grpc", "otlp", "resp", "cache", "queue", "gateway", *ROUTES)}
+        self.ports = {
+            name: next(ports) for name in ("web", "grpc", "otlp", "resp", "cache", "queue", "gateway", *ROUTES)
+        }
         self.urls = {name: f"http://127.0.0.1:{port}" for name, port in self.ports.items()}
 
     def spawn(self, name, command, port=None, env=None):
         """Starts a process, and waits until it listens on the port with that name."""
         log = self.folder / f"{name}.log"
         with open(log, "a") as output:
-            process = subprocess.Popen([str(word) for word in command], stdout=output, stderr=output, process_group=0, cwd=self.folder, env=env)
+            process = subprocess.Popen(
+                [str(word) for word in command], stdout=output, stderr=output, process_group=0, cwd=self.folder, env=env
+            )
         self.cleanup.callback(stop, process)
         deadline = time.time() + 240
         # A connection would be a line in some access logs.
@@ -63,21 +67,40 @@ class Site:
     def start_outrigger(self, collector_config):
         at = {name: {"listen": f"127.0.0.1:{port}"} for name, port in self.ports.items()}
         collector = {"http": at["web"], "otlp": {"grpc": at["grpc"], "http": at["otlp"]}} | collector_config
-        config = {"collector": collector, "cache": {"http": at["cache"], "resp": at["resp"]}, "queue": {"http": at["queue"]}}
+        config = {
+            "collector": collector,
+            "cache": {"http": at["cache"], "resp": at["resp"]},
+            "queue": {"http": at["queue"]},
+        }
         (self.folder / "outrigger.yaml").write_text(json.dumps(config))
         self.spawn("outrigger", [self.binary, "--config", "outrigger.yaml", "--data-dir", "data"], "queue")
 
     def follow(self, log):
         (self.folder / log).touch()
-        self.spawn("send", [self.binary, "send", "-f", "--service", "gateway", "--state-dir", "send", "--url", self.urls["web"], log])
+        self.spawn(
+            "send",
+            [self.binary, "send", "-f", "--service", "gateway", "--state-dir", "send", "--url", self.urls["web"], log],
+        )
 
     def spring(self, libraries, flags, settings):
         environment = {f"{route.upper()}_URL": self.urls[route] for route in ROUTES} | settings
-        environment |= {"PATH": os.environ["PATH"], "SERVER_ADDRESS": "127.0.0.1", "SERVER_PORT": str(self.ports["gateway"])}
+        environment |= {
+            "PATH": os.environ["PATH"],
+            "SERVER_ADDRESS": "127.0.0.1",
+            "SERVER_PORT": str(self.ports["gateway"]),
+        }
         environment |= {"SPRING_DATA_REDIS_HOST": "127.0.0.1", "SPRING_DATA_REDIS_PORT": str(self.ports["resp"])}
         built = self.prepared / "gateways/spring"
         class_path = f"{built}/target/classes:{built}/{libraries}/*"
-        command = ["java", *JVM_FLAGS, "-Djava.net.preferIPv4Stack=true", *flags, "-cp", class_path, "com.example.gateway.GatewayApplication"]
+        command = [
+            "java",
+            *JVM_FLAGS,
+            "-Djava.net.preferIPv4Stack=true",
+            *flags,
+            "-cp",
+            class_path,
+            "com.example.gateway.GatewayApplication",
+        ]
         self.spawn("gateway", command, "gateway", environment)
 
     def spring_micrometer(self):
@@ -109,9 +132,17 @@ class Site:
 
     def traefik(self, *options):
         self.configure("traefik-routes.yaml")
-        command = [self.prepared / "gateways/traefik/bin/traefik", "--providers.file.filename=traefik-routes.yaml", *options]
+        command = [
+            self.prepared / "gateways/traefik/bin/traefik",
+            "--providers.file.filename=traefik-routes.yaml",
+            *options,
+        ]
         command += ["--global.checknewversion=false", f"--entrypoints.web.address=127.0.0.1:{self.ports['gateway']}"]
-        command += ["--accesslog.filepath=access.log", "--accesslog.format=json", "--accesslog.fields.headers.names.X-Client-Id=keep"]
+        command += [
+            "--accesslog.filepath=access.log",
+            "--accesslog.format=json",
+            "--accesslog.fields.headers.names.X-Client-Id=keep",
+        ]
         self.spawn("gateway", command, "gateway")
         self.follow("access.log")
 
@@ -131,5 +162,10 @@ class Site:
 
 
 # Envoy and Traefik send their access logs beside their spans.
-FROM_SPANS = {"spring-micrometer": Site.spring_micrometer, "spring-agent": Site.spring_agent, "envoy": Site.envoy, "traefik": Site.traefik_spans}
+FROM_SPANS = {
+    "spring-micrometer": Site.spring_micrometer,
+    "spring-agent": Site.spring_agent,
+    "envoy": Site.envoy,
+    "traefik": Site.traefik_spans,
+}
 FROM_LOGS = {"envoy-log": Site.envoy_log, "traefik-log": Site.traefik, "nginx": Site.nginx, "haproxy": Site.haproxy}

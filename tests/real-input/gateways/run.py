@@ -1,6 +1,7 @@
-"""Injects faults behind real gateways in a shuffled order, and checks their notifications and their counts. Takes seven minutes.
+"""Injects faults behind real gateways in a shuffled order, and checks their notifications and their counts.
 
-Each gateway has its own Outrigger, with the default configuration apart from its addresses, a client header and a webhook.
+Each gateway has its own Outrigger, with the default configuration apart from its addresses, a client header and a
+webhook. A run takes eight minutes.
 """
 
 import argparse
@@ -39,7 +40,11 @@ class Fault:
     def is_named_by(self, site, incident):
         """Whether a notification has the right route and the right suspect."""
         summary = incident["summary"]
-        if f"route {self.route}" not in summary and f"route /{self.route}/" not in summary and incident["service"] != self.route:
+        if (
+            f"route {self.route}" not in summary
+            and f"route /{self.route}/" not in summary
+            and incident["service"] != self.route
+        ):
             return False
         if self.name == "limited":
             return GREEDY_CLIENT in summary
@@ -56,7 +61,11 @@ class Receiver(BaseHTTPRequestHandler):
     def do_POST(self):
         for alert in json.loads(self.rfile.read(int(self.headers["content-length"])))["alerts"]:
             labels = alert["labels"]
-            incident = {"time": time.time(), "service": labels.get("service"), "summary": alert["annotations"]["summary"]}
+            incident = {
+                "time": time.time(),
+                "service": labels.get("service"),
+                "summary": alert["annotations"]["summary"],
+            }
             self.server.incidents.setdefault(self.path[1:], {}).setdefault(labels.get("incident"), incident)
         self.send_response(200)
         self.end_headers()
@@ -89,7 +98,9 @@ def stored_counts(site):
     found = call(f"{site.urls['web']}/api/v1/services/routes?service=gateway&since=1h")
     counts = Counter()
     for route in found["routes"]:
-        name = next((name for name in ROUTES if route["route"] in (name, f"{name}@file", f"/{name}/{{id}}")), route["route"])
+        name = next(
+            (name for name in ROUTES if route["route"] in (name, f"{name}@file", f"/{name}/{{id}}")), route["route"]
+        )
         for count in route["outcomes"]:
             counts[None if name == "(no route)" else name, count["outcome"]] += count["requests"]
     return counts, found["sources"]
@@ -101,14 +112,20 @@ async def check_counts(site, users):
         if counts == users.counts:
             break
         await asyncio.sleep(1)
-    problems = [f"{key}: sent {users.counts[key]}, stored {counts[key]}" for key in counts | users.counts if counts[key] != users.counts[key]]
+    problems = [
+        f"{key}: sent {users.counts[key]}, stored {counts[key]}"
+        for key in counts | users.counts
+        if counts[key] != users.counts[key]
+    ]
     if ("spans" in sources) != (site.name in FROM_SPANS):
         problems.append(f"counted from {sources}")
     return problems
 
 
 def check_notifications(site, faults, incidents, calm_until):
-    problems = [f"notified while healthy: {incident['summary']}" for incident in incidents if incident["time"] < calm_until]
+    problems = [
+        f"notified while healthy: {incident['summary']}" for incident in incidents if incident["time"] < calm_until
+    ]
     for fault in faults:
         named = [incident["summary"] for incident in incidents if fault.is_named_by(site, incident)]
         print(f"{site.name}: {fault.name} {fault.route}: {named}", flush=True)
@@ -156,7 +173,9 @@ def parse_arguments():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("binary", type=Path, help="Outrigger")
     parser.add_argument("prepared", type=Path, help="target/real-input")
-    parser.add_argument("--seed", type=int, default=random.randrange(10_000), help="repeats the order of an earlier run")
+    parser.add_argument(
+        "--seed", type=int, default=random.randrange(10_000), help="repeats the order of an earlier run"
+    )
     parser.add_argument("--only", nargs="+", choices=names, default=names, help="runs just these gateways")
     parser.add_argument("--calm", type=int, default=120, help="the seconds before the first fault")
     parser.add_argument("--keep", type=Path, metavar="DIR", help="a new folder that keeps all data and output")

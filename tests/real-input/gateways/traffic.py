@@ -1,4 +1,4 @@
-"""The upstreams behind a gateway, and the users in front of it. Together they know what has become of each request."""
+"""The upstreams behind a gateway, and the users in front of it. Together they know the outcome of each request."""
 
 import asyncio
 import contextlib
@@ -33,7 +33,7 @@ def attributes(values):
 
 
 class Upstream:
-    """A server whose `state` is healthy, failing, slow, stuck or dead. It notes the status that it gave to each request."""
+    """A server whose `state` is healthy, failing, slow, stuck or dead. It notes the status of each request."""
 
     def __init__(self, name, port):
         self.name = name
@@ -57,7 +57,9 @@ class Upstream:
             start = time.time_ns()
             status = 500 if self.state == "failing" else 200
             self.statuses[headers.get("x-number")] = status
-            await asyncio.sleep(float(headers.get("x-wait", 0)) + DELAY_SECONDS.get(self.state, random.uniform(0.004, 0.012)))
+            await asyncio.sleep(
+                float(headers.get("x-wait", 0)) + DELAY_SECONDS.get(self.state, random.uniform(0.004, 0.012))
+            )
             self.spans.append(self.span(headers.get("traceparent"), start, status))
             writer.write(f"HTTP/1.1 {status} Answered\r\nconnection: close\r\ncontent-length: 2\r\n\r\nok".encode())
             await writer.drain()
@@ -82,7 +84,11 @@ class Upstream:
             spans, self.spans = self.spans, []
             if spans and self.name in TRACED:
                 resource = {"attributes": attributes({"service.name": self.name})}
-                await asyncio.to_thread(call, f"{otlp_url}/v1/traces", {"resourceSpans": [{"resource": resource, "scopeSpans": [{"spans": spans}]}]})
+                await asyncio.to_thread(
+                    call,
+                    f"{otlp_url}/v1/traces",
+                    {"resourceSpans": [{"resource": resource, "scopeSpans": [{"spans": spans}]}]},
+                )
 
 
 class Users:
@@ -120,7 +126,8 @@ class Users:
     async def send(self, path, client, wait=0):
         number = str(next(self.numbers))
         reader, writer = await asyncio.open_connection("127.0.0.1", self.port)
-        headers = f"host: shop.example\r\nx-client-id: {client}\r\nx-number: {number}\r\nx-wait: {wait}\r\nconnection: close"
+        headers = f"host: shop.example\r\nconnection: close\r\nx-client-id: {client}"
+        headers += f"\r\nx-number: {number}\r\nx-wait: {wait}"
         writer.write(f"GET {path} HTTP/1.1\r\n{headers}\r\n\r\n".encode())
         return number, reader, writer
 

@@ -15,7 +15,7 @@ use crate::proxies::is_gateway_name;
 use crate::translation::Attributes;
 use basics::{TenantId, Timestamp};
 use model::conventions::HTTP_STATUS;
-use model::conventions::gateways::{GATEWAY_PRODUCTS, GATEWAYS, Gateway, OTHER_GATEWAY};
+use model::conventions::gateways::{GATEWAYS, Gateway, OTHER_GATEWAY, is_gateway_product};
 use model::gateway::{CLIENT_KEY, GATEWAY_KEY, OUTCOME_KEY, Outcome, ROUTE_KEY, RequestSource, UPSTREAM_KEY};
 use model::{
     DecodedRecords, PROXY_REFUSAL_KEY, PROXY_ROLE_KEY, ProxyRefusal, ProxyRole, SAMPLE_RATE_KEY, SpanKind, SpanStatus,
@@ -131,8 +131,7 @@ fn gateway_streams(gateways: &Gateways, batch: &DecodedRecords, services: &[Serv
     drop(known);
     for (stream, is_gateway) in batch.streams.iter().zip(&mut are_gateways) {
         let name = stream.service().unwrap_or_default();
-        let is_product = name.split(['-', '_', '.']).any(|word| GATEWAY_PRODUCTS.contains(&word));
-        *is_gateway |= is_product || is_gateway_name(name) || stream.proxy() == Some(ProxyRole::Gateway);
+        *is_gateway |= is_gateway_product(name) || is_gateway_name(name) || stream.proxy() == Some(ProxyRole::Gateway);
     }
     are_gateways
 }
@@ -202,7 +201,9 @@ impl<'a> Line<'a> {
         let mut request = Request { nanos, ..Request::new(facts) };
         let upstream_nanos = facts.nanos(Fact::UpstreamTime);
         // Traefik has a time of 0 without an attempt.
-        let is_made = facts.has(Fact::UpstreamAddress) || facts.has(Fact::UpstreamStatus) || upstream_nanos > Some(0);
+        // nginx writes a time only for an attempt, though it may be 0.000.
+        let is_timed = upstream_nanos > Some(0) || facts.text(Fact::UpstreamTime).contains('.');
+        let is_made = facts.has(Fact::UpstreamAddress) || facts.has(Fact::UpstreamStatus) || is_timed;
         let tells_answers = kind.is_some_and(|kind| kind.tells_answers);
         request.attempt = match request.stated {
             Some(outcome) if outcome.is_fault_of_upstream() => Attempt::Unanswered,

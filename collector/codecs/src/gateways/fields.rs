@@ -2,7 +2,7 @@
 
 use crate::limits::GATEWAY_TEXT_BYTES_MAX;
 use basics::TextHash;
-use model::conventions::gateways::{GATEWAYS, MILLISECOND, PLACEHOLDERS, RequestKeys};
+use model::conventions::gateways::{GATEWAYS, PLACEHOLDERS, RequestKeys};
 use model::{AttributeRows, ValueKind, json};
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -99,9 +99,9 @@ impl KeyTable {
             for name in gateway.line_keys {
                 table.entry(name).gateway = Some(index);
             }
-            if !gateway.duration_key.is_empty() {
-                let meaning = Meaning { fact: Fact::OwnDuration, rank: index, unit_nanos: MILLISECOND };
-                table.entry(gateway.duration_key).meanings.push(meaning);
+            for (name, unit_nanos) in gateway.durations {
+                let meaning = Meaning { fact: Fact::OwnDuration, rank: index, unit_nanos: *unit_nanos };
+                table.entry(name).meanings.push(meaning);
             }
         }
         table

@@ -4,13 +4,20 @@
 //!
 //! Always true: a path that was not found never adds a segment, so a scanner cannot fill the tree.
 
+use super::request::unescaped;
 use crate::limits::{FIRST_SEGMENTS_MAX, LATER_SEGMENTS_MAX, TEMPLATE_SEGMENTS_MAX};
 use basics::TextHash;
+use std::borrow::Cow;
 use std::collections::HashMap;
 use std::sync::Arc;
 
 /// A longer segment is an id.
 const WORD_BYTES_MAX: usize = 32;
+/// A word with digits inside, such as `i18n`, is no longer, and has no more of them.
+const NUMERONYM_BYTES_MAX: usize = 5;
+const NUMERONYM_DIGITS_MAX: usize = 2;
+/// From this length, a segment of which a third are capitals and a third are not is a token.
+const TOKEN_BYTES_MIN: usize = 12;
 /// Once a template has had two routes, the later one is trusted after this many requests in a row.
 const TRUSTED_AFTER: u8 = 100;
 
@@ -57,6 +64,8 @@ impl Paths {
                 template.push_str("/**");
                 break;
             }
+            // A servlet container appends `;jsessionid=…`.
+            let segment = &*unescaped(Cow::Borrowed(segment.split(';').next().unwrap_or(segment)));
             let parent_bytes = template.len();
             template.push('/');
             template.push_str(if is_id(segment) { "{id}" } else { segment });
@@ -126,19 +135,37 @@ impl Paths {
     }
 }
 
-/// True for `1017`, `a3f9c2`, a UUID and an address, but not for `v2` or `oauth2`.
+/// True for `1017`, `a3f9c2`, a UUID, an address and a token, but not for `주문`, `oauth2`, `i18n` or `v1beta1`.
 fn is_id(segment: &str) -> bool {
-    let word = segment.trim_end_matches(|last: char| last.is_ascii_digit());
-    let is_numbered_word = segment.len() - word.len() <= 1 || (word == "v" && segment.len() <= 3);
-    let is_plain = |byte: u8| byte.is_ascii_alphabetic() || matches!(byte, b'-' | b'_' | b'.');
-    let is_word = !word.is_empty() && is_numbered_word && word.bytes().all(is_plain);
-    !is_word || segment.len() > WORD_BYTES_MAX
+    if is_version(segment) {
+        return false;
+    }
+    let is_plain = |character: char| character.is_alphabetic() || matches!(character, '-' | '_' | '.');
+    let count = |is_counted: fn(&u8) -> bool| segment.bytes().filter(is_counted).count();
+    let digits = count(u8::is_ascii_digit);
+    let is_numbered = digits == 1 && segment.len() > 1 && segment.ends_with(|last: char| last.is_ascii_digit());
+    let is_numeronym = digits <= NUMERONYM_DIGITS_MAX
+        && segment.len() <= NUMERONYM_BYTES_MAX
+        && segment.ends_with(|last: char| last.is_ascii_lowercase())
+        && (segment.len() == 3 || count(u8::is_ascii_hexdigit) < segment.len());
+    let is_word = segment.chars().all(|character| is_plain(character) || character.is_ascii_digit())
+        && (digits == 0 || is_numbered || is_numeronym);
+    let of_rarer_case = count(u8::is_ascii_uppercase).min(count(u8::is_ascii_lowercase));
+    let is_token = segment.len() >= TOKEN_BYTES_MIN && 3 * of_rarer_case >= segment.len();
+    !is_word || is_token || segment.len() > WORD_BYTES_MAX
+}
+
+/// True for `v2` and `v1beta1`.
+fn is_version(segment: &str) -> bool {
+    let Some(version) = segment.strip_prefix('v') else { return false };
+    let (number, revision) =
+        version.split_once("beta").or_else(|| version.split_once("alpha")).unwrap_or((version, ""));
+    number.len() <= 2 && number.parse::<u8>().is_ok() && (revision.is_empty() || revision.parse::<u8>().is_ok())
 }
 
 /// True for a segment that all paths of a gateway may begin with.
 fn is_prefix(segment: &str) -> bool {
-    let is_version = segment.strip_prefix('v').is_some_and(|number| number.parse::<u8>().is_ok());
-    is_version || matches!(segment, "api" | "apis" | "rest")
+    is_version(segment) || matches!(segment, "api" | "apis" | "rest")
 }
 
 /// Whether a path is one of a handler's pattern, such as `/items/{id}`. A base path may precede it.

@@ -6,7 +6,9 @@ use core::net::SocketAddr;
 use model::conventions::gateways::{FLAGS, Gateway};
 use model::gateway::Outcome;
 use model::host_of_cluster;
+use regex::bytes::{Captures, Regex};
 use std::borrow::Cow;
+use std::sync::LazyLock;
 use std::time::Duration;
 
 /// What nginx, Traefik and AWS write for a client that has closed its connection.
@@ -60,7 +62,7 @@ impl<'a> Request<'a> {
             route: narrowed(facts.text(Fact::Route), |route| route),
             path: narrowed(facts.text(Fact::Path), path_within),
             upstream: upstream_name(facts),
-            client: narrowed(facts.text(Fact::Client), without_port),
+            client: narrowed(unescaped(facts.text(Fact::Client)), without_port),
             status,
             stated: flags.split(',').find_map(flag_outcome),
             ..Request::default()
@@ -126,6 +128,20 @@ fn path_within(text: &str) -> &str {
         Some((_, rest)) if !target.starts_with('/') => rest.find('/').map_or("/", |slash| rest.split_at(slash).1),
         _ => target,
     }
+}
+
+/// Decodes the bytes beyond ASCII that nginx writes as `\xEB`, HAProxy as `#EB`, and a URL as `%EB`, if they are UTF-8.
+pub(super) fn unescaped(text: Cow<'_, str>) -> Cow<'_, str> {
+    static ESCAPE: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new(r"(?:\\x|#|%)([89a-fA-F][0-9a-fA-F])").expect("the pattern is valid"));
+    if !text.contains(['\\', '#', '%']) {
+        return text;
+    }
+    let bytes = ESCAPE.replace_all(text.as_bytes(), |found: &Captures<'_>| {
+        let (_, [digits]) = found.extract();
+        [u8::from_str_radix(&String::from_utf8_lossy(digits), 16).expect("the pattern takes two hexadecimal digits")]
+    });
+    String::from_utf8(bytes.into_owned()).map_or(text, Cow::Owned)
 }
 
 fn without_port(client: &str) -> &str {

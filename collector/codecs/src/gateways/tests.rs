@@ -454,3 +454,39 @@ fn a_duration_of_an_unknown_unit_and_a_line_of_another_container_are_no_requests
     collector.service = "api-gateway k8s.container.name=app";
     assert_eq!(collector.lines(&[unmarked]).len(), 0);
 }
+
+#[test]
+fn korean_words_and_numeronyms_are_no_ids_but_a_token_is() {
+    for (path, template) in [
+        ("/%EC%A3%BC%EB%AC%B8/2", "/주문/{id}"),
+        ("/api/검색/%EC%A3", "/api/검색/{id}"),
+        ("/v1beta1/i18n/2fa/3f2a", "/v1beta1/i18n/2fa/{id}"),
+        ("/cart;jsessionid=7A1F", "/cart"),
+        ("/getUserProfileById/kQzXwPmRtYvLbNcHdJfGsA", "/getUserProfileById/{id}"),
+    ] {
+        check_lines(&[(&line_for(path, 200), &format!("{template} served pay:80"))]);
+    }
+}
+
+#[test]
+fn further_formats_of_lines_give_their_clients_times_and_outcomes() {
+    let nginx = |status: u16, rest: &str| {
+        format!(r#"10.0.0.7 - - [09/Jan/2027:10:00:00 +0000] "GET /pay/7 HTTP/1.1" {status} 2 "-" "-" {rest}"#)
+    };
+    let korean = r#"rt=0.022 urt="0.020" http_x_client_id="\xEC\x95\xB1""#;
+    check_lines(&[(&nginx(200, korean), "/pay/{id} served 앱 20ms")]);
+    check_lines(&[
+        (&nginx(200, "0.001 0.000"), "/pay/{id} served 10.0.0.7 0ms"),
+        (&nginx(503, "0.000 -"), "/pay/{id} rate_limited 10.0.0.7"),
+    ]);
+    let envoy =
+        r#"[2027-01-05T10:00:00.409Z] "GET /pay/7 HTTP/1.1" 502 - 0 91 30 28 "-" "curl" "id" "shop" "10.0.0.9:80""#;
+    check_lines(&[(envoy, "/pay/{id} upstream_failed 10.0.0.9:80 28ms failed")]);
+    let haproxy = |rest: &str| {
+        format!(r#"10.0.0.7:4 [09/Jan/2027:10:00:00.104] web {rest} 1/1/0/0/0 0/0 {{#EC#95#B1}} "GET /pay/7 HTTP/1.1""#)
+    };
+    check_lines(&[
+        (&haproxy("pay/pay1 0/0/0/8/9 200 57 - - ----"), "pay served pay 앱 8ms"),
+        (&haproxy("pay/<NOSRV> 0/-1/-1/-1/0 503 66 - - LR--"), "pay gateway_failed 앱 failed"),
+    ]);
+}

@@ -26,8 +26,8 @@ pub struct Gateway {
     pub attempts: &'static [Mark],
     /// A service is this gateway if a line of its access log has one of these fields.
     pub line_keys: &'static [&'static str],
-    /// The key of the milliseconds that a request took, if other programs write that key in other units.
-    pub duration_key: &'static str,
+    /// Further keys of a request's duration, which other programs write in other units. Each has the nanoseconds of its unit.
+    pub durations: &'static [(&'static str, u32)],
     /// The status of an attempt is always the upstream's. Other gateways write 502 or 504 where there was no response.
     pub tells_answers: bool,
     /// What a 503 means that it has sent without an attempt.
@@ -43,7 +43,7 @@ pub const OTHER_GATEWAY: Gateway = Gateway {
     spans: &[],
     attempts: &[],
     line_keys: &[],
-    duration_key: "",
+    durations: &[],
     tells_answers: false,
     unavailable: Outcome::UpstreamUnreachable,
     limits_alike: false,
@@ -54,7 +54,7 @@ pub const OTHER_GATEWAY: Gateway = Gateway {
 pub const ENVOY: Gateway = Gateway {
     attempts: &[Mark::Name("router ")],
     line_keys: &["response_flags"],
-    duration_key: "duration",
+    durations: &[("duration", MILLISECOND)],
     tells_answers: true,
     ..OTHER_GATEWAY
 };
@@ -65,7 +65,7 @@ const SPRING_ROUTE: &str = "spring.cloud.gateway.route.id";
 const AGENT_ROUTE: &str = "spring-cloud-gateway.route.id";
 
 /// The known gateways. The first that fits counts.
-pub static GATEWAYS: [Gateway; 11] = [
+pub static GATEWAYS: [Gateway; 12] = [
     ENVOY,
     // Spring Cloud Gateway with Micrometer.
     Gateway { spans: &[Mark::Key(SPRING_ROUTE)], attempts: &[Mark::Key(SPRING_ROUTE)], ..SPRING },
@@ -94,11 +94,18 @@ pub static GATEWAYS: [Gateway; 11] = [
     Gateway {
         spans: &[Mark::Key("apisix.route_id")],
         line_keys: &["apisix_latency"],
-        duration_key: "latency",
+        durations: &[("latency", MILLISECOND)],
         ..OTHER_GATEWAY
     },
     // HAProxy.
-    Gateway { line_keys: &["termination_state"], tells_answers: true, ..OTHER_GATEWAY },
+    Gateway {
+        line_keys: &["termination_state"],
+        tells_answers: true,
+        unavailable: Outcome::GatewayFailed,
+        ..OTHER_GATEWAY
+    },
+    // Envoy's text, which has no flags for a request that was answered.
+    Gateway { line_keys: &["upstream_service_time"], ..ENVOY },
     // AWS's Application Load Balancer.
     Gateway { line_keys: &["elb"], ..OTHER_GATEWAY },
     // ingress-nginx.
@@ -106,7 +113,8 @@ pub static GATEWAYS: [Gateway; 11] = [
     // nginx. 503 is the default status of `limit_req`.
     Gateway {
         spans: &[Mark::Scope("nginx")],
-        line_keys: &["upstream_addr", "upstream_status", "upstream_response_time", "proxy_host"],
+        line_keys: &["upstream_addr", "upstream_status", "upstream_response_time", "proxy_host", "urt"],
+        durations: &[("rt", SECOND)],
         unavailable: Outcome::RateLimited,
         ..OTHER_GATEWAY
     },
@@ -119,12 +127,14 @@ pub static GATEWAYS: [Gateway; 11] = [
     },
 ];
 
-/// A service whose name has one of these words is a gateway, even if its access log names no upstream.
-pub const GATEWAY_PRODUCTS: [&str; 6] = ["nginx", "haproxy", "traefik", "kong", "apisix", "ingress"];
+/// Whether the name of a service says that it is a gateway, even if its access log names no upstream.
+pub fn is_gateway_product(service: &str) -> bool {
+    const PRODUCTS: [&str; 6] = ["nginx", "haproxy", "traefik", "kong", "apisix", "ingress"];
+    service.split(['-', '_', '.']).any(|word| PRODUCTS.contains(&word))
+}
 
 const SECOND: u32 = 1_000_000_000;
-/// The nanoseconds of a millisecond.
-pub const MILLISECOND: u32 = 1_000_000;
+const MILLISECOND: u32 = 1_000_000;
 
 /// The keys for each fact of a request, the best first. A time has the nanoseconds of its unit.
 #[derive(Debug)]
@@ -232,6 +242,7 @@ pub const OF_ACCESS_LOGS: RequestKeys = RequestKeys {
     ],
     upstream_time: &[
         ("upstream_response_time", SECOND),
+        ("urt", SECOND),
         ("upstream_service_time", MILLISECOND),
         ("x-envoy-upstream-service-time", MILLISECOND),
         ("OriginDuration", 1),

@@ -68,6 +68,10 @@ fn texts(problem: Problem, count: u64, name: &str) -> (String, &'static str) {
             format!("no log record has a trace id ({count} checked), and the service sends no spans"),
             "the OpenTelemetry agent for its language adds both without code changes",
         ),
+        Problem::NoDuration => (
+            format!("the lines of its access log have no duration ({count} checked), so they count as no requests"),
+            "add it to the format of the log: in nginx, request_time=$request_time; see docs/gateways.md",
+        ),
         Problem::NotSampled => (
             format!("log records have a trace id ({count} found), but the service sends no spans"),
             "its callers may mark their requests as not sampled, as ASP.NET Core does without OpenTelemetry: set \

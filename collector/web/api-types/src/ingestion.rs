@@ -37,6 +37,7 @@ pub enum Problem {
     NoTraceId,
     NoLogs,
     NotInstrumented,
+    NoDuration,
     NotSampled,
     NoRoute,
     FailuresAsInfo,

@@ -125,7 +125,7 @@ impl<'t> AccessFields<'t> {
     fn add_unnamed(&mut self, value: &'t str) {
         let has = |key: &str| self.texts.iter().any(|(known, _)| *known == key);
         if is_seconds(value) {
-            let is_second = has("request_time") && has("upstream_addr");
+            let is_second = has("request_time");
             self.add_text(if is_second { "upstream_response_time" } else { "request_time" }, value);
         } else if value.parse::<SocketAddr>().is_ok() {
             self.add_text("upstream_addr", value);

@@ -13,6 +13,7 @@ use crate::limits::ANSWERING_LOOKBACK;
 use crate::traffic::{CountScope, Counts, Selection, count};
 use basics::Timestamp;
 use executor::{CutShort, QueryError, QueryGuard, Work};
+use model::gateway::UPSTREAM_KEY;
 use model::{Filter, PEER_KEYS, Peer, PeerKind, ProxyRefusal, ProxyRole, ServiceNames, TimeRange};
 use record_store::Snapshot;
 use record_store::traffic::{AdjustedCount, Durations, Relation, SpanClass, Total, Weight, WeightedDurations};
@@ -466,7 +467,11 @@ pub fn call_target(names: &ServiceNames, call: &SpanClass) -> Option<NodeKey> {
         (Some(ProxyRole::Outbound | ProxyRole::Gateway), peer) => {
             // A request that has no route names any host that its client made up.
             let host = call.facts.upstream.as_ref().or(peer.as_ref().map(|peer| &peer.name));
-            if call.facts.refusal == Some(ProxyRefusal::NoRoute) {
+            // Envoy names a cluster for each request that it does not answer itself.
+            let is_direct = call.outcome.is_some()
+                && call.attribute("response_flags").is_some()
+                && call.attribute(UPSTREAM_KEY).is_none();
+            if is_direct || call.facts.refusal == Some(ProxyRefusal::NoRoute) {
                 return None;
             }
             (PeerKind::External, host?)

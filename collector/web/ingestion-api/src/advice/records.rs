@@ -7,6 +7,7 @@ use api_core::limits::{ADVICE_SERVICES_MAX, ROWS_MAX, SINCE_DEFAULT};
 use api_core::query::QueryContext;
 use api_types::ingestion::{Advice, Problem};
 use executor::{Cell, CutShort, PipelineRequest, PipelineRows, QueryGuard, SampleRequest};
+use model::conventions::gateways::is_gateway_product;
 use model::{Field, Filter, RecordField, Signal, TimeRange, Value};
 use names::filter_field;
 use service::ApiError;
@@ -129,17 +130,23 @@ impl<'a> Checker<'a> {
 
     fn check_trace_ids(&mut self) -> Result<(), ApiError> {
         // The events of Kubernetes are about a service, and do not come from it.
-        let without = self.all_without(Signal::Logs, "NOT k8s.object.kind:*", "trace_id:*")?;
+        let mut without = self.all_without(Signal::Logs, "NOT k8s.object.kind:*", "trace_id:*")?;
         if without.is_empty() {
             return Ok(());
         }
         let Some(spans) = self.count(Signal::Spans, "*")? else { return Ok(()) };
-        let (mut traced, untraced): (Counts, Counts) =
+        // The spans of these are made of their lines.
+        let Some(logged) = self.count(Signal::Spans, "outrigger.gateway=access_log")? else { return Ok(()) };
+        without.retain(|service, _| !logged.contains_key(service));
+        let (mut traced, mut untraced): (Counts, Counts) =
             without.into_iter().partition(|(service, _)| spans.contains_key(service));
         // An SDK adds the id wherever there is one, so these records were written outside of requests.
         let Some(from_sdk) = self.count(Signal::Logs, "telemetry.sdk.name:*")? else { return Ok(()) };
         traced.retain(|service, _| !from_sdk.contains_key(service));
         self.note(Problem::NoTraceId, traced);
+        let Some(mut gateways) = self.count(Signal::Logs, "status:* path:* remote_addr:*")? else { return Ok(()) };
+        gateways.retain(|service, _| is_gateway_product(service) && untraced.remove(service).is_some());
+        self.note(Problem::NoDuration, gateways);
         self.note(Problem::NotInstrumented, untraced);
         Ok(())
     }

@@ -63,6 +63,25 @@ test('one tenant is slow: the finding names it, and one click shows the slow que
   await context.close();
 });
 
+test("a gateway's page names the limited client, and its refusals lead to as many requests", async () => {
+  const { page, context, troubles } = await open(browser, `/ui/?${await hourOn(SLOW_TENANT)}`, { server: SLOW_TENANT });
+  await page.locator('.services tbody').getByRole('link', { name: 'gateway', exact: true }).first().click();
+  await shown(page, '.routes tbody tr:first-child').toMatch(/^GET \/products\/\{sku\}[^]*served \d[^]*rate-limited \d/);
+  await page.locator('.clients tbody tr:first-child').getByRole('link', { name: '198.51.100.7' }).dblclick();
+  await shown(page, '.gateway .narrowed').toContain('Routes show only the requests of 198.51.100.7.');
+  await expect.poll(() => page.locator('.routes tbody tr').count()).toBe(1);
+  await keepPictures(browser, 'gateway', page.url(), '.routes');
+  const refused = page.locator('.clients a.denied');
+  const search = new URL((await refused.getAttribute('href')) ?? '', SLOW_TENANT).searchParams;
+  search.set('limit', '1000');
+  const { records } = (await (await fetch(`${SLOW_TENANT}/api/v1/spans/search?${search}`)).json()) as {
+    records: unknown[];
+  };
+  expect(await refused.innerText()).toBe(String(records.length));
+  expect(troubles).toEqual([]);
+  await context.close();
+});
+
 test('a release leaks memory: one click says so, and leads to the failures and the instances', async () => {
   const { page, context, troubles } = await incidentOn(
     MEMORY_LEAK,

@@ -6950,7 +6950,7 @@ export interface components {
          * @description What is wrong.
          * @enum {string}
          */
-        SenderProblem: "no_service" | "no_level" | "unread_level" | "no_trace_id" | "no_logs" | "not_instrumented" | "not_sampled" | "no_route" | "failures_as_info" | "status_before_failure" | "failed_counts_all" | "two_writers" | "colliding_resources" | "forked_workers" | "composite_sampler" | "coarse_histogram" | "negative_connections" | "too_many_names" | "series_limit";
+        SenderProblem: "no_service" | "no_level" | "unread_level" | "no_trace_id" | "no_logs" | "not_instrumented" | "no_duration" | "not_sampled" | "no_route" | "failures_as_info" | "status_before_failure" | "failed_counts_all" | "two_writers" | "colliding_resources" | "forked_workers" | "composite_sampler" | "coarse_histogram" | "negative_connections" | "too_many_names" | "series_limit";
         SeriesDeleteAnswer: {
             /**
              * Format: uint

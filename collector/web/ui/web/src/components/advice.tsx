@@ -38,6 +38,10 @@ const korean: Record<Advice['problem'], (number: string, name: string) => [what:
     koreanLogRemedies[sdkLanguage] ??
       '로그를 남기는 서비스라면 로깅 라이브러리를 OpenTelemetry에 연결하거나 outrigger send -f로 로그 파일을 보내세요.',
   ],
+  no_duration: (number) => [
+    `액세스 로그 ${number}건에 처리 시간이 없어 요청으로 집계되지 않습니다`,
+    '로그 형식에 처리 시간을 추가하세요. nginx에서는 request_time=$request_time입니다. docs/gateways.md를 참고하세요.',
+  ],
   not_instrumented: (number) => [
     `로그 레코드 ${number}건 모두 트레이스 ID가 없고, 스팬도 보내지 않습니다`,
     '해당 언어의 OpenTelemetry 에이전트를 쓰면 코드 수정 없이 둘 다 추가됩니다.',

@@ -15,6 +15,7 @@ export const text = texts({
     noRequests: 'No such requests in this range.',
     sources: { spans: 'its spans', access_log: 'its access log' },
     countedFrom: (sources: string[]) => `Each request counts once, from ${sources.join(' or ')}.`,
+    split: 'Gateway and Upstream each have their own p95, among the requests that were passed on.',
     breakers: { open: 'breaker open', recovered: 'breaker was open' },
     outcomes: {
       served: 'served',
@@ -43,6 +44,7 @@ export const text = texts({
     noRequests: '이 기간에 해당하는 요청이 없습니다.',
     sources: { spans: '스팬', access_log: '액세스 로그' },
     countedFrom: (sources: string[]) => `${sources.join(' 또는 ')} 기준으로 각 요청을 한 번만 집계합니다.`,
+    split: '게이트웨이와 업스트림은 업스트림으로 전달된 요청만으로 각각 구한 p95입니다.',
     breakers: { open: '서킷 브레이커 열림', recovered: '서킷 브레이커 열린 적 있음' },
     outcomes: {
       served: '정상 처리',

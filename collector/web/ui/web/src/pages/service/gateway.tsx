@@ -19,8 +19,8 @@ const TONES: Partial<Record<Outcome, string>> = {
   breaker_open: 'failed',
   fallback: 'failed',
   gateway_failed: 'failed',
-  rate_limited: 'refused',
-  unauthorised: 'refused',
+  rate_limited: 'denied',
+  unauthorised: 'denied',
 };
 
 interface GatewayProps {
@@ -56,6 +56,9 @@ export function Gateway({ service, q, range, of }: GatewayProps) {
   );
 }
 
+/** An access log has whole milliseconds. */
+const brief = (nanos: number) => (nanos === 0 ? '<1 ms' : took(nanos));
+
 /** The requests of a route that failed or were refused. */
 const troubled = ({ outcomes }: Route) =>
   outcomes.reduce((sum, { outcome, requests }) => sum + (TONES[outcome] ? requests : 0), 0);
@@ -86,7 +89,9 @@ function RouteTable({ found, range }: { found: Routes; range: Range }) {
         </tbody>
       </table>
       {more}
-      <p class="source">{text().countedFrom(sources)}</p>
+      <p class="source">
+        {text().countedFrom(sources)} {text().split}
+      </p>
     </div>
   );
 }
@@ -94,7 +99,7 @@ function RouteTable({ found, range }: { found: Routes; range: Range }) {
 function RouteRow({ route, q }: { route: Route; q: string }) {
   const traces = (and: string, order = '') => href('/traces', { q: `${q} ${and}`.trim(), order });
   const time = (nanos: number | null, key: string) =>
-    nanos === null ? '–' : <a href={traces(`${key}>=${nanos}`, 'slowest')}>{took(nanos)}</a>;
+    nanos === null ? '–' : <a href={traces(`${key}>=${nanos}`, 'slowest')}>{brief(nanos)}</a>;
   return (
     <tr>
       <th scope="row">
@@ -119,7 +124,7 @@ function RouteRow({ route, q }: { route: Route; q: string }) {
         ))}
       </td>
       <td>
-        <a href={traces('', 'slowest')}>{took(route.p95_nano)}</a>
+        <a href={traces('', 'slowest')}>{route.p95_nano === 0 ? brief(0) : took(route.p95_nano)}</a>
       </td>
       <td>{time(route.gateway_p95_nano, 'outrigger.gateway_time_ns')}</td>
       <td>{time(route.upstream_p95_nano, 'outrigger.upstream_time_ns')}</td>
@@ -163,7 +168,7 @@ function Clients({ found }: { found: Routes }) {
                 </td>
                 <td>
                   {refused > 0 ? (
-                    <a class="refused" href={href('/traces', { q: `${q} ${REFUSED}` })}>
+                    <a class="denied" href={href('/traces', { q: `${q} ${REFUSED}` })}>
                       {count(refused)}
                     </a>
                   ) : (

@@ -158,7 +158,7 @@ function Service({ service }: { service: string }) {
                 portrait.value.operations.length === 0 && <p class="remark">{text().noSpans}</p>
               )}
               {series && <Versions versions={versions} range={within} />}
-              {portrait.value.operations.some(({ is_route }) => is_route) && (
+              {isGateway(portrait.value.operations) && (
                 <Gateway service={service} q={chosen?.q} range={within} of={of} />
               )}
               {cutShort && <PartialNotice reason={cutShort} onward={again} />}
@@ -195,7 +195,13 @@ function Service({ service }: { service: string }) {
                     all={portrait.value.callees}
                     shown={portrait.value.shown}
                   />
-                  {portrait.value.node?.proxy && <Sidecar service={service} proxy={portrait.value.node.proxy} />}
+                  {portrait.value.node?.proxy && (
+                    <Sidecar
+                      service={service}
+                      isGateway={isGateway(portrait.value.operations)}
+                      proxy={portrait.value.node.proxy}
+                    />
+                  )}
                   <PatternsOf q={own} range={within} of={of} />
                 </aside>
               )}
@@ -205,4 +211,8 @@ function Service({ service }: { service: string }) {
       )}
     </>
   );
+}
+
+function isGateway(operations: { is_route?: boolean }[]) {
+  return operations.some(({ is_route }) => is_route);
 }

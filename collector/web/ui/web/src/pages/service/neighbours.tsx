@@ -69,7 +69,7 @@ export function Neighbours({ title, service, all, shown }: NeighboursProps) {
   );
 }
 
-export function Sidecar({ service, proxy }: { service: string; proxy: ProxyFigures }) {
+export function Sidecar({ service, proxy, isGateway }: { service: string; proxy: ProxyFigures; isGateway: boolean }) {
   const traces = (and: string) => href('/traces', { q: `${condition('service', service)} ${and}` });
   const facts = [
     refusedIn(proxy) > 0 && text().refused(count(refusedIn(proxy)), count(proxy.requests)),
@@ -78,7 +78,7 @@ export function Sidecar({ service, proxy }: { service: string; proxy: ProxyFigur
   return (
     <section class="neighbours sidecar">
       <h2>
-        {text().sidecar} <small>{facts.filter(Boolean).join(', ')}</small>
+        {isGateway ? text().gateway : text().sidecar} <small>{facts.filter(Boolean).join(', ')}</small>
       </h2>
       <ul>
         {proxy.refused.map(({ reason, requests }) => (
