@@ -206,18 +206,19 @@ fn count_troubles(
 }
 
 /// Gives more weight to the cells that have at least twice the spans of the first quarter. An error that one request in 500 has
-/// always had is not new when the morning's traffic arrives.
+/// always had is not new when the morning's traffic arrives. Failed spans are no load: their retries come with the errors.
 fn weighted_by_load(times: &[Cell], spans: &[Cell]) -> Vec<Cell> {
-    let loads = times.iter().zip(spans).filter(|(time, spans)| time.all > 0 && spans.all > 0);
-    let loads: Vec<f64> = loads.map(|(time, spans)| spans.all as f64 / time.all as f64).collect();
+    let succeeded: Vec<u64> = spans.iter().map(|spans| spans.all - spans.bad).collect();
+    let loads = times.iter().zip(&succeeded).filter(|(time, spans)| time.all > 0 && **spans > 0);
+    let loads: Vec<f64> = loads.map(|(time, spans)| *spans as f64 / time.all as f64).collect();
     let first = &loads[..loads.len().div_ceil(4)];
     let mut weighted = times.to_vec();
     if first.is_empty() {
         return weighted;
     }
     let usual = first.iter().sum::<f64>() / first.len() as f64;
-    for (cell, spans) in weighted.iter_mut().zip(spans) {
-        let weight = whole(spans.all as f64 / usual);
+    for (cell, spans) in weighted.iter_mut().zip(succeeded) {
+        let weight = whole(spans as f64 / usual);
         if cell.all > 0 && weight >= 2 * cell.all {
             cell.all = weight;
         }
