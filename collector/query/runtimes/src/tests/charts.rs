@@ -169,3 +169,14 @@ fn missing_metrics_are_named_for_the_language_of_the_service() {
         ]
     );
 }
+
+#[test]
+fn the_queries_for_every_row_are_valid_promql() {
+    use crate::queries::{sample_times, samples, values};
+    let scope = r#"job="cart""#;
+    for source in measurements::Area::Processes.sources() {
+        for query in [values(source, scope, 60), samples(source, scope), sample_times(source, scope)] {
+            assert!(promql::Query::parse(&query).is_ok(), "{query}");
+        }
+    }
+}
