@@ -12,6 +12,7 @@ mod broker;
 mod cache;
 mod clickhouse;
 mod fleet;
+mod gateway;
 mod metrics;
 mod month;
 mod queue;
@@ -49,6 +50,8 @@ enum Benchmark {
     Metrics(metrics::MetricsSettings),
     /// Findings, services and patterns on an hour of 60 services
     Fleet(fleet::FleetPageSettings),
+    /// The access log and the page of a gateway with 500 routes and 50,000 clients
+    Gateway(gateway::GatewaySettings),
     /// The cache beside Redis, Valkey and another proxy
     Cache(cache::CacheSettings),
     /// The embedded queue beside plain writes to the disk
@@ -78,6 +81,7 @@ fn measure(command_line: CommandLine) -> io::Result<()> {
         Benchmark::Month(settings) => month::measure(settings, &mut run),
         Benchmark::Metrics(settings) => metrics::measure(settings, &mut run),
         Benchmark::Fleet(settings) => fleet::measure(settings, &mut run),
+        Benchmark::Gateway(settings) => gateway::measure(settings, &mut run),
         Benchmark::Cache(settings) => cache::measure(settings, &mut run),
         Benchmark::Queue(settings) => queue::measure(settings, &mut run),
         Benchmark::Broker(settings) => broker::measure(settings, &mut run),

@@ -2,6 +2,7 @@
 
 use super::request_lines::{Line, SERVICES};
 use crate::workloads::protobuf::{attribute, put_fixed64, put_message, put_number, put_text, text};
+use basics::Timestamp;
 use serde_json::json;
 
 const NANOS_PER_SECOND: u64 = 1_000_000_000;
@@ -22,20 +23,27 @@ pub(crate) fn otlp_of_many(lines: &[Line], service_count: usize, render: fn(&Lin
 fn otlp_by_service(by_service: &[(String, Vec<&Line>)], render: fn(&Line) -> String) -> Vec<u8> {
     let mut request = Vec::new();
     for (service, lines) in by_service.iter().filter(|(_, lines)| !lines.is_empty()) {
-        let mut resource = Vec::new();
-        let mut records = Vec::new();
-        let mut resource_logs = Vec::new();
-        for line in lines {
-            let mut record = Vec::new();
-            put_message(&mut record, 5, &text(&render(line)));
-            put_fixed64(&mut record, 11, line.time.0.unsigned_abs());
-            put_message(&mut records, 2, &record);
-        }
-        put_message(&mut resource, 1, &attribute("service.name", &text(service)));
-        put_message(&mut resource_logs, 1, &resource);
-        put_message(&mut resource_logs, 2, &records);
-        put_message(&mut request, 1, &resource_logs);
+        request.extend(otlp_of_lines(service, lines.iter().map(|line| (line.time, render(line)))));
     }
+    request
+}
+
+/// The lines of one service, each with the time at which an agent has read it.
+pub(crate) fn otlp_of_lines(service: &str, lines: impl Iterator<Item = (Timestamp, String)>) -> Vec<u8> {
+    let mut request = Vec::new();
+    let mut resource = Vec::new();
+    let mut records = Vec::new();
+    let mut resource_logs = Vec::new();
+    for (time, line) in lines {
+        let mut record = Vec::new();
+        put_message(&mut record, 5, &text(&line));
+        put_fixed64(&mut record, 11, time.0.unsigned_abs());
+        put_message(&mut records, 2, &record);
+    }
+    put_message(&mut resource, 1, &attribute("service.name", &text(service)));
+    put_message(&mut resource_logs, 1, &resource);
+    put_message(&mut resource_logs, 2, &records);
+    put_message(&mut request, 1, &resource_logs);
     request
 }
 
