@@ -11,7 +11,8 @@ use basics::{Disk, ErrorClass, GIB, MemoryBudget, Timestamp, error_chain};
 use clickhouse_store::{ClickHouseStore, Client, Documents, Heartbeat};
 use clickhouse_writer::{
     Descriptions, MetricSources, MoveProgress, Mover, Presence, SampleWriter, Writer, WriterError, WriterResources,
-    apply_series_deletes, build_rollups, has_written, is_moving, start_call_pairing, watch_traced_services,
+    apply_series_deletes, build_rollups, has_written, is_moving, recall_traced_services, start_call_pairing,
+    watch_traced_services,
 };
 use metric_store::{MetricStore, MetricStoreSettings};
 use model::CollectorId;
@@ -112,13 +113,14 @@ impl InClickHouse {
             state.query.other_collectors = Some(others.clone());
             state.collectors = Some(others.clone());
         });
+        let shutdown = Shutdown::new();
         if is_reachable {
             let first = timeout(START_TIMEOUT, async { tokio::join!(presence.announce(), presence.refresh()) });
             basics::ignore_error(first.await, "both are repeated");
+            recall_traced_services(&presence.ingest, &components.spans.store, START_TIMEOUT, &shutdown);
         }
         let writers = Some((writers, samples));
         let tasks = Tasks::new();
-        let shutdown = Shutdown::new();
         Ok(Some(InClickHouse {
             presence,
             writers,

@@ -65,8 +65,8 @@ pub(crate) fn send_spring_requests(process: &OutriggerProcess) {
         ];
         let attempt = (status != "429").then(|| span(number, 3, "HTTP GET", 40, &attempt));
         let both: Vec<Value> = attempt.into_iter().chain([span(number, 2, "http get", 50, &own)]).collect();
-        // The spans of a served request come in two exports.
-        for export in both.chunks(if status == "200" { 1 } else { 2 }) {
+        // An attempt ends first, and so may come in an earlier export.
+        for export in both.chunks(if number == 1 { 2 } else { 1 }) {
             let spans = json!([{ "resource": resource("gateway"), "scopeSpans": [{ "spans": export }] }]);
             send_json(process, "/v1/traces", &json!({ "resourceSpans": spans }));
         }
@@ -112,7 +112,7 @@ fn the_spans_of_a_gateway_are_counted_by_route_also_after_a_crash_and_a_seal() {
         let catalog = &found["routes"][0];
         assert_eq!(
             (&catalog["gateway_p95_nano"], &catalog["upstream_p95_nano"]),
-            (&json!(10_000_000), &json!(40_000_000))
+            (&json!(10_049_900), &json!(40_099_800))
         );
         assert_eq!(edges(process), ["catalog.shop.svc:8080 0/4", "stock.shop.svc:8080 1/1"]);
         has_routes(process, "service=gateway&client=crawler", &["catalog: 2 rate_limited"]);
@@ -161,7 +161,7 @@ fn an_access_log_alone_gives_routes_edges_and_span_metrics_and_a_retry_adds_noth
     let wanted = ["/pay/{id}: 2 served, 1 upstream_unreachable"];
     let found = has_routes(&process, "service=web", &wanted);
     assert_eq!(found["sources"], json!(["access_log"]));
-    assert_eq!(found["routes"][0]["upstream_p95_nano"], 15_000_000);
+    assert_eq!(found["routes"][0]["upstream_p95_nano"], 15_049_900);
     assert_eq!(edges(&process), ["shop-pay-80 1/3"]);
     has_metric(&process, r#"sum(traces_spanmetrics_calls_total{route="/pay/{id}", is_request!="false"})"#, "3");
     assert!(!ask(&process, "/api/v1/spans/search").to_string().contains("token"));
@@ -171,6 +171,46 @@ fn an_access_log_alone_gives_routes_edges_and_span_metrics_and_a_retry_adds_noth
 
     let process = start_ready(&plan);
     has_routes(&process, "service=web", &wanted);
+    stopped_cleanly(process);
+}
+
+/// A gateway's request that was sent as an error for its 404, and two of a client of which one in four is sampled.
+#[track_caller]
+pub(crate) fn check_sent_errors_and_sampling(process: &OutriggerProcess) {
+    let request = |number, status, client| {
+        let own = [("outrigger.route", "pay"), ("http.response.status_code", status), ("outrigger.client", client)];
+        span(number, 2, "GET", 50, &own)
+    };
+    let mut spans = [request(21, "404", "shop"), request(22, "429", "crawler"), request(23, "200", "crawler")];
+    spans[0]["status"] = json!({ "code": 2 });
+    spans[1]["traceState"] = json!("ot=th:c");
+    spans[2]["traceState"] = json!("ot=th:c");
+    let export = json!([{ "resource": resource("edge"), "scopeSpans": [{ "spans": spans }] }]);
+    send_json(process, "/v1/traces", &json!({ "resourceSpans": export }));
+    let found = has_routes(process, "service=edge", &["pay: 5 served, 4 rate_limited"]);
+    assert_eq!(found["routes"][0]["errors"], 0);
+    assert_eq!(found["clients"][0], json!({ "client": "crawler", "requests": 8, "refused": 4 }));
+
+    let searched = |q: &str| ask(process, &format!("/api/v1/spans/search?q={}", percent_encoded(q)))["records"].clone();
+    assert_eq!(searched("service:edge status:error"), json!([]));
+    assert_eq!(searched("service:edge outrigger.failure=none").as_array().unwrap().len(), 1);
+    for (status, wanted) in [("error", 1), ("unset", 2), ("ok", 0)] {
+        let q = percent_encoded(&format!(r#"{{ resource.service.name = "edge" && status = {status} }}"#));
+        let traces = ask(process, &format!("/tempo/api/search?q={q}"));
+        assert_eq!(traces["traces"].as_array().unwrap().len(), wanted, "{status}");
+    }
+}
+
+#[test]
+fn a_404_that_was_sent_as_an_error_is_no_failure_and_clients_count_by_their_sampling() {
+    let dir = tempfile::tempdir().unwrap();
+    let plan = plan(dir.path());
+    let process = start_ready(&plan);
+    check_sent_errors_and_sampling(&process);
+    process.kill().unwrap();
+
+    let process = start_ready(&plan);
+    assert_eq!(has_routes(&process, "service=edge", &["pay: 5 served, 4 rate_limited"])["routes"][0]["errors"], 0);
     stopped_cleanly(process);
 }
 

@@ -6,7 +6,7 @@
 //!
 //! Always true:
 //! - one [source](sources) counts for a request: the access log until the gateway's first span, and then its spans;
-//! - nothing that was sent is changed, and an attribute that a sender or a rule has set is not set again;
+//! - nothing that was sent is lost, and an attribute that a sender or a rule has set is not set again;
 //! - the result depends on what the gateway has sent [before](known). So it is written to the write-ahead log, as [`notes`] or as a
 //!   request of spans, and a replay decides nothing;
 //! - records are read after masking, so a masked value is never copied.
@@ -70,9 +70,9 @@ impl Gateways {
         access_logs::read(self, tenant, batch, now, stored)
     }
 
-    /// Whether the access log of one of a tenant's gateways has counted, so that spans at another collector would matter.
-    pub fn has_logged(&self, tenant: TenantId) -> bool {
-        self.known().sources.has_logged(tenant)
+    /// Whether a tenant has sent a line of an access log, so that spans at another collector would matter.
+    pub fn has_access_logs(&self, tenant: TenantId) -> bool {
+        self.known().sources.has_access_logs(tenant)
     }
 
     /// Notes a stream of spans that any collector has stored lately.

@@ -16,7 +16,7 @@ mod envoy;
 mod linkerd;
 mod tags;
 
-pub(crate) use envoy::is_gateway_name;
+pub(crate) use envoy::{is_gateway_cluster, is_gateway_name, is_named_as_sidecar};
 
 use crate::limits::PROXY_NAME_BYTES_MAX;
 use crate::new_attributes::{self, NewAttribute, NewKey};

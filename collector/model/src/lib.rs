@@ -82,7 +82,7 @@ pub use service::{
 pub use severity::{Level, Severity};
 pub use signal::Signal;
 pub use span::{
-    AddedAttribute, AddedAttributes, CONNECT_CALL, DUPLICATE_CALL, LOGGED_REQUEST, SAMPLE_RATE_KEY,
+    AddedAttribute, AddedAttributes, CONNECT_CALL, DUPLICATE_CALL, LOGGED_REQUEST, NO_FAILURE, SAMPLE_RATE_KEY,
     SAMPLING_WEIGHT_MAX, Span, SpanKind, SpanStatus, sampling_weight,
 };
 pub use stream::{Attributes, EntityRef, Stream};

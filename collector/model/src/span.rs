@@ -16,7 +16,7 @@ pub struct Span {
     pub parent_span_id: Option<SpanId>,
     /// Its role in a call.
     pub kind: SpanKind,
-    /// How it ended. A span that was sent without a status may count as failed; see [`Span::sent_status`].
+    /// How it ended. That may differ from the status that was sent; see [`Span::sent_status`].
     pub status: SpanStatus,
     /// Which of the record's attributes, at their end, hold fields of the span.
     pub added: AddedAttributes,
@@ -30,7 +30,7 @@ impl Span {
 
     /// The status that its sender gave it.
     pub fn sent_status(&self) -> SpanStatus {
-        if self.added.has(AddedAttribute::Failure) { SpanStatus::Unset } else { self.status }
+        self.status.as_sent(self.added)
     }
 }
 
@@ -137,6 +137,15 @@ impl SpanStatus {
     /// All of them, indexed by their number in OTLP.
     pub const ALL: [SpanStatus; 3] = [SpanStatus::Unset, SpanStatus::Ok, SpanStatus::Error];
 
+    /// The status that a span was sent with, given this stored one and its added attributes.
+    pub fn as_sent(self, added: AddedAttributes) -> SpanStatus {
+        match self {
+            _ if !added.has(AddedAttribute::Failure) => self,
+            SpanStatus::Error => SpanStatus::Unset,
+            SpanStatus::Unset | SpanStatus::Ok => SpanStatus::Error,
+        }
+    }
+
     /// The status with a number of OTLP; `Unset` for an unknown number.
     pub fn from_number(number: u32) -> SpanStatus {
         usize::try_from(number).ok().and_then(|number| SpanStatus::ALL.get(number)).copied().unwrap_or_default()
@@ -174,12 +183,14 @@ pub enum AddedAttribute {
     /// How many links its sender left out.
     DroppedLinks,
     /// Why it counts as failed although it was sent without a status: `status_code`, `error_attribute`, `exception`
-    /// or `outcome`.
+    /// or `outcome`. It is [`NO_FAILURE`] for a span that was sent as an error, and is stored without a status.
     Failure,
     /// Why it is not counted as a call or a request: [`DUPLICATE_CALL`], [`CONNECT_CALL`] or [`LOGGED_REQUEST`].
     Uncounted,
 }
 
+/// The value of [`AddedAttribute::Failure`] for a request that its gateway has sent as an error, although its client is the cause.
+pub const NO_FAILURE: &str = "none";
 /// The value of [`AddedAttribute::Uncounted`] for a span whose call another span reports too.
 pub const DUPLICATE_CALL: &str = "duplicate";
 /// The value of [`AddedAttribute::Uncounted`] for a span that only obtained a connection.

@@ -96,8 +96,9 @@ impl<'t> RequestLine<'t> {
         }
         // The status is -1 when there was no response.
         let status = words.next().and_then(|status| level::status(if status == "-1" { "0" } else { status }))?;
-        let request = from_quote.trim_end().trim_matches('"');
-        Some(RequestLine { request, status, format: Format::Haproxy, ..self })
+        // A long line is cut within its request.
+        let (request, after) = quoted(from_quote).unwrap_or((from_quote.trim_end().trim_matches('"'), ""));
+        Some(RequestLine { request, status, after, format: Format::Haproxy, ..self })
     }
 
     /// Envoy's reasons for a failure, or a dash. They stand where other proxies have a size.

@@ -11,7 +11,7 @@ use super::sources::Place;
 use crate::limits::{GATEWAY_SPANS_LAPSE, GATEWAY_TEXT_BYTES_MAX};
 use crate::otlp::schema::{export_request, resource, resource_records, scope_records, span, span_link, span_status};
 use crate::protobuf::MessageWriter;
-use crate::proxies::is_gateway_name;
+use crate::proxies::{is_gateway_cluster, is_gateway_name, is_named_as_sidecar};
 use crate::translation::Attributes;
 use basics::{TenantId, Timestamp};
 use model::conventions::HTTP_STATUS;
@@ -52,6 +52,7 @@ struct Line<'a> {
     start: Timestamp,
     /// Its route has the name of the listener, and it was not passed on.
     is_of_listener: bool,
+    has_gateway_cluster: bool,
     request: Request<'a>,
 }
 
@@ -62,12 +63,17 @@ struct Sender {
     /// The hash of the name of its container.
     container: u64,
     is_gateway: bool,
+    /// Its names are those of a sidecar, and nothing says that it is a gateway.
+    seems_sidecar: bool,
 }
 
 impl Sender {
     fn new(stream: &Stream, is_gateway: bool) -> Sender {
         let container = stream.resource_text_by(&["k8s.container.name", "container.name"]).unwrap_or_default();
-        Sender { place: Place::new(stream), container: hash(container), is_gateway }
+        let is_stated_sidecar = stream.resource_text(PROXY_ROLE_KEY) == Some("sidecar");
+        let has_sidecar_name = is_named_as_sidecar(stream.service().unwrap_or_default(), container);
+        let seems_sidecar = is_stated_sidecar || (has_sidecar_name && !is_declared_gateway(stream));
+        Sender { place: Place::new(stream), container: hash(container), is_gateway, seems_sidecar }
     }
 }
 
@@ -130,10 +136,15 @@ fn gateway_streams(gateways: &Gateways, batch: &DecodedRecords, services: &[Serv
     let mut are_gateways: Vec<bool> = services.iter().map(is_known).collect();
     drop(known);
     for (stream, is_gateway) in batch.streams.iter().zip(&mut are_gateways) {
-        let name = stream.service().unwrap_or_default();
-        *is_gateway |= is_gateway_product(name) || is_gateway_name(name) || stream.proxy() == Some(ProxyRole::Gateway);
+        *is_gateway |= is_declared_gateway(stream);
     }
     are_gateways
+}
+
+/// Whether the name or the role of a stream says that it is a gateway's.
+fn is_declared_gateway(stream: &Stream) -> bool {
+    let name = stream.service().unwrap_or_default();
+    is_gateway_product(name) || is_gateway_name(name) || stream.proxy() == Some(ProxyRole::Gateway)
 }
 
 /// Decides about the lines that count.
@@ -146,6 +157,11 @@ fn resolve<'a>(
     let mut known = gateways.known();
     for line in &mut lines {
         let Some((kind, sender)) = line.kind.zip(senders.get(line.stream)) else { continue };
+        // Such a line counts only if another one shows that its container is a gateway.
+        if kind.may_be_sidecar && sender.seems_sidecar && !line.has_gateway_cluster {
+            line.kind = None;
+            continue;
+        }
         let gateway = known.entry(line.service, now);
         gateway.of_lines = Some(kind);
         gateway.container = sender.container;
@@ -221,7 +237,9 @@ impl<'a> Line<'a> {
         let start = if tells_answers { written } else { written.saturating_sub(nanos) };
         let start = stated_start(facts).unwrap_or(Timestamp(start));
         let stream = *batch.stream.get(row)? as usize;
-        Some(Line { row, stream, service, kind, method: facts.text(Fact::Method), start, is_of_listener, request })
+        let method = facts.text(Fact::Method);
+        let has_gateway_cluster = is_gateway_cluster(&facts.text(Fact::Upstream));
+        Some(Line { row, stream, service, kind, method, start, is_of_listener, has_gateway_cluster, request })
     }
 
     fn end(&self) -> Timestamp {

@@ -52,8 +52,6 @@ pub(super) struct Key {
     meanings: Vec<Meaning>,
     /// The index in [`GATEWAYS`] of the gateway whose lines have it.
     gateway: Option<usize>,
-    /// It holds the captured headers, joined by `|`. One of several may be a secret.
-    is_capture: bool,
     /// Other keys begin with it and a dot.
     has_members: bool,
 }
@@ -91,9 +89,6 @@ impl KeyTable {
             for (rank, (name, unit_nanos)) in times.iter().enumerate() {
                 table.entry(name).meanings.push(Meaning { fact, rank, unit_nanos: *unit_nanos });
             }
-        }
-        for name in keys.captured_header {
-            table.entry(name).is_capture = true;
         }
         for (index, gateway) in GATEWAYS.iter().enumerate() {
             for name in gateway.line_keys {
@@ -141,7 +136,6 @@ fn header_keys(keys: &RequestKeys, name: &str) -> Vec<String> {
     for prefix in keys.header_prefixes {
         names.extend(spellings.iter().map(|spelling| format!("{prefix}{spelling}")));
     }
-    names.extend(keys.captured_header.iter().map(|key| (*key).to_owned()));
     names
 }
 
@@ -224,7 +218,7 @@ impl<'a> Facts<'a> {
         self.note_gateway(key.gateway);
         let Some(value) = value else { return };
         let is_missing = match &value {
-            Scalar::Text(text) => PLACEHOLDERS.contains(&&**text) || (key.is_capture && text.contains('|')),
+            Scalar::Text(text) => PLACEHOLDERS.contains(&&**text),
             Scalar::Number(number) => *number < 0.0,
         };
         if is_missing {

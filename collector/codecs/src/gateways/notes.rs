@@ -8,7 +8,9 @@ use model::gateway::{
     CLIENT_KEY, GATEWAY_KEY, GATEWAY_TIME_KEY, OUTCOME_KEY, ROUTE_KEY, RequestSource, UPSTREAM_KEY, UPSTREAM_TIME_KEY,
 };
 use model::limits::{ATTRIBUTE_CHARGE_BYTES, KEY_CHARGE_BYTES, NODE_CHARGE_BYTES};
-use model::{AddedAttribute, AddedAttributes, DecodedRecords, LOGGED_REQUEST, PROXY_REFUSAL_KEY, SpanStatus, Value};
+use model::{
+    AddedAttribute, AddedAttributes, DecodedRecords, LOGGED_REQUEST, NO_FAILURE, PROXY_REFUSAL_KEY, SpanStatus, Value,
+};
 
 const NOTE: u32 = 1;
 const ROW: u32 = 1;
@@ -17,6 +19,7 @@ const TEXTS: u32 = 2;
 const UPSTREAM_NANOS: u32 = 7;
 const FAILS: u32 = 8;
 const IS_LOGGED: u32 = 9;
+const IS_NO_FAILURE: u32 = 10;
 
 /// The attributes for [`Note::texts`].
 const TEXT_KEYS: [&str; 5] = [ROUTE_KEY, OUTCOME_KEY, UPSTREAM_KEY, CLIENT_KEY, PROXY_REFUSAL_KEY];
@@ -36,6 +39,8 @@ pub(super) struct Note<'a> {
     pub(super) upstream_nanos: Option<i64>,
     /// It has no status, and has failed.
     pub(super) fails: bool,
+    /// It was sent as an error, but its client is the cause.
+    pub(super) is_no_failure: bool,
     /// Its request was counted from the access log.
     pub(super) is_logged: bool,
 }
@@ -51,7 +56,8 @@ impl<'a> Note<'a> {
         if let Some(nanos) = self.upstream_nanos {
             out.varint(UPSTREAM_NANOS, nanos.cast_unsigned());
         }
-        for (number, is_set) in [(FAILS, self.fails), (IS_LOGGED, self.is_logged)] {
+        for (number, is_set) in [(FAILS, self.fails), (IS_LOGGED, self.is_logged), (IS_NO_FAILURE, self.is_no_failure)]
+        {
             if is_set {
                 out.varint(number, 1);
             }
@@ -68,6 +74,7 @@ impl<'a> Note<'a> {
                 UPSTREAM_NANOS => note.upstream_nanos = Some(field.varint()?.cast_signed()),
                 FAILS => note.fails = true,
                 IS_LOGGED => note.is_logged = true,
+                IS_NO_FAILURE => note.is_no_failure = true,
                 number => {
                     if let Some(slot) = note.texts.get_mut(number.saturating_sub(TEXTS) as usize) {
                         *slot = text::checked(field.bytes()?).unwrap_or("");
@@ -123,14 +130,15 @@ pub fn annotate(batch: &mut DecodedRecords, notes: &[u8]) {
         if batch.spans.added.get(row).is_some_and(|added| AddedAttributes(*added).has(AddedAttribute::Uncounted)) {
             continue;
         }
+        let Some(status) = batch.spans.status.get_mut(row) else { break };
         if note.is_logged {
             new.push(NewAttribute::text(row, NewKey::Field(AddedAttribute::Uncounted), LOGGED_REQUEST));
-        } else if note.fails
-            && let Some(status) =
-                batch.spans.status.get_mut(row).filter(|status| **status == SpanStatus::Unset.number())
-        {
+        } else if note.fails && *status == SpanStatus::Unset.number() {
             *status = SpanStatus::Error.number();
             new.push(NewAttribute::text(row, NewKey::Field(AddedAttribute::Failure), FAILED_BY_OUTCOME));
+        } else if note.is_no_failure {
+            *status = SpanStatus::Unset.number();
+            new.push(NewAttribute::text(row, NewKey::Field(AddedAttribute::Failure), NO_FAILURE));
         }
     }
     new_attributes::insert(batch, &new);

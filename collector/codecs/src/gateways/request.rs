@@ -79,6 +79,13 @@ impl<'a> Request<'a> {
         }
     }
 
+    /// Whether its span was sent as an error only for what its client has done. Micrometer does that for 404, and Traefik for 403.
+    pub(super) fn is_error_of_client(&self, outcome: Outcome) -> bool {
+        self.is_sent_error
+            && (outcome == Outcome::ClientGaveUp || matches!(self.status, Some(400..500)))
+            && !outcome.is_fault_of_upstream()
+    }
+
     /// Decides its outcome. `is_proxied` is true if requests with such a path usually go to an upstream.
     pub(super) fn outcome(&self, gateway: &Gateway, is_proxied: bool) -> Outcome {
         if let Some(stated) = self.stated {

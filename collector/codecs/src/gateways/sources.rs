@@ -47,9 +47,9 @@ impl Sources {
         self.recalled.insert(tenant)
     }
 
-    /// Whether the access log of one of a tenant's gateways has counted.
-    pub(super) fn has_logged(&self, tenant: TenantId) -> bool {
-        self.logged.keys().any(|service| service.0 == tenant)
+    /// Whether a tenant has sent a line of an access log.
+    pub(super) fn has_access_logs(&self, tenant: TenantId) -> bool {
+        self.recalled.contains(&tenant)
     }
 
     /// The time whose requests count by their lines.

@@ -88,7 +88,7 @@ pub(super) fn read(gateways: &Gateways, tenant: TenantId, batch: &DecodedRecords
         return Vec::new();
     }
     let spans = Spans { batch, senders, keys: gateways.span_keys.of_batch(&batch.attributes) };
-    let mut found = spans.requests(gateways);
+    let (mut found, early_failures) = spans.requests(gateways);
     for found in &mut found {
         found.request = spans.request(found);
     }
@@ -101,6 +101,9 @@ pub(super) fn read(gateways: &Gateways, tenant: TenantId, batch: &DecodedRecords
     let mut notes: Vec<Note<'_>> = Vec::new();
     for found in &found {
         spans.add_notes(found, &mut notes);
+    }
+    for (row, route) in &early_failures {
+        notes.push(Note { row: *row, texts: [route, "", "", "", ""], fails: true, ..Note::default() });
     }
     notes.sort_unstable_by_key(|note| note.row);
     let mut written = Vec::new();
@@ -231,9 +234,18 @@ impl<'a> Spans<'a> {
         found.sender.logged.is_some_and(|logged| logged.contains(self.end(found.row)))
     }
 
+    /// Whether an attempt has failed, whatever has become of its request.
+    fn has_surely_failed(&self, row: usize) -> bool {
+        let kind = self.sender(row).and_then(|sender| sender.kind);
+        kind.is_some_and(|kind| kind.omits_cancelled_attempts) && self.facts(row).status().is_none()
+    }
+
     /// The requests, with what the spans below them say. The steps of requests that are missing are remembered.
-    fn requests(&self, gateways: &Gateways) -> Vec<Found<'a>> {
+    ///
+    /// Also returns the row and the route of each attempt that has failed, and whose request is missing.
+    fn requests(&self, gateways: &Gateways) -> (Vec<Found<'a>>, Vec<(usize, Box<str>)>) {
         let mut found: Vec<Found<'a>> = Vec::new();
+        let mut early_failures: Vec<(usize, Box<str>)> = Vec::new();
         // For each span its row, and for a request its index.
         let mut places: HashMap<SpanKey, (usize, Option<usize>), TextHash> = HashMap::default();
         let mut steps: Vec<(SpanKey, Step, Option<usize>)> = Vec::new();
@@ -263,6 +275,9 @@ impl<'a> Spans<'a> {
         for (mut ancestor, step, attempt_row) in steps {
             for _ in 0..LAYERS_MAX {
                 let Some((row, index)) = places.get(&ancestor) else {
+                    if let Some(row) = attempt_row.filter(|row| self.has_surely_failed(*row)) {
+                        early_failures.push((row, step.route.clone()));
+                    }
                     remember(&mut known, ancestor, step);
                     break;
                 };
@@ -275,7 +290,7 @@ impl<'a> Spans<'a> {
                 ancestor = parent;
             }
         }
-        found
+        (found, early_failures)
     }
 
     /// What a span that is no request says about the one above it.
@@ -373,15 +388,15 @@ impl<'a> Spans<'a> {
         let Some(Verdict { route, upstream, outcome, refusal }) = &found.verdict else { return };
         let texts: [&str; _] =
             [route, outcome.name(), upstream, &request.client, refusal.map_or("", ProxyRefusal::name)];
-        notes.push(Note { row: *row, texts, upstream_nanos: request.upstream_nanos, ..Note::default() });
+        let is_no_failure = request.is_error_of_client(*outcome);
+        notes.push(Note { row: *row, texts, upstream_nanos: request.upstream_nanos, is_no_failure, ..Note::default() });
         // A proxy's attempts are counted with its request.
         if found.sender.is_proxy {
             return;
         }
         for row in attempt_rows.iter().copied() {
-            let fails = outcome.is_fault_of_upstream()
-                && Some(self.end(row)) == found.below.end
-                && self.facts(row).status().is_none();
+            let is_last_of_failure = outcome.is_fault_of_upstream() && Some(self.end(row)) == found.below.end;
+            let fails = self.has_surely_failed(row) || (is_last_of_failure && self.facts(row).status().is_none());
             notes.push(Note { row, texts: [route, "", "", "", ""], fails, ..Note::default() });
         }
     }

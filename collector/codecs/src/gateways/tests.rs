@@ -272,7 +272,9 @@ fn lines_of_text_give_routes_and_outcomes() {
         (&nginx("/x.php", 404, ""), "(no route) no_route 10.0.0.7"),
     ]);
     let haproxy = |rest: &str| {
-        format!(r#"10.0.0.7:4 [09/Jan/2027:10:00:00.104] web {rest} 1/1/0/0/0 0/0 {{shop-1}} "GET /pay/7 HTTP/1.1""#)
+        format!(
+            r#"10.0.0.7:4 [09/Jan/2027:10:00:00.104] web {rest} 1/1/0/0/0 0/0 "GET /pay/7 HTTP/1.1" x_client_id="shop-1""#
+        )
     };
     check_lines(&[
         (&haproxy("web/<NOSRV> -1/-1/-1/-1/0 503 217 - - SC--"), "(no route) no_route shop-1"),
@@ -434,9 +436,9 @@ fn a_503_of_ingress_nginx_is_its_limiter_only_while_other_requests_pass() {
 }
 
 #[test]
-fn a_listen_section_of_haproxy_without_servers_is_unreachable_and_several_captures_name_no_client() {
+fn a_listen_section_of_haproxy_without_servers_is_unreachable_and_a_capture_names_no_client() {
     let line = |rest: &str| {
-        format!(r#"10.0.0.7:4 [09/Jan/2027:10:00:00.104] pay {rest} 1/1/0/0/0 0/0 {{shop|k3y}} "GET /pay/7 HTTP/1.1""#)
+        format!(r#"10.0.0.7:4 [09/Jan/2027:10:00:00.104] pay {rest} 1/1/0/0/0 0/0 {{k3y}} "GET /pay/7 HTTP/1.1""#)
     };
     check_lines(&[
         (&line("pay/pay1 0/0/0/8/9 200 57 - - ----"), "pay served pay 10.0.0.7 8ms"),
@@ -483,10 +485,40 @@ fn further_formats_of_lines_give_their_clients_times_and_outcomes() {
         r#"[2027-01-05T10:00:00.409Z] "GET /pay/7 HTTP/1.1" 502 - 0 91 30 28 "-" "curl" "id" "shop" "10.0.0.9:80""#;
     check_lines(&[(envoy, "/pay/{id} upstream_failed 10.0.0.9:80 28ms failed")]);
     let haproxy = |rest: &str| {
-        format!(r#"10.0.0.7:4 [09/Jan/2027:10:00:00.104] web {rest} 1/1/0/0/0 0/0 {{#EC#95#B1}} "GET /pay/7 HTTP/1.1""#)
+        format!(
+            r#"10.0.0.7:4 [09/Jan/2027:10:00:00.104] web {rest} 1/1/0/0/0 0/0 "GET /pay/7 HTTP/1.1" x_client_id=#EC#95#B1"#
+        )
     };
     check_lines(&[
         (&haproxy("pay/pay1 0/0/0/8/9 200 57 - - ----"), "pay served pay 앱 8ms"),
         (&haproxy("pay/<NOSRV> 0/-1/-1/-1/0 503 66 - - LR--"), "pay gateway_failed 앱 failed"),
     ]);
+}
+
+#[test]
+fn an_attempt_without_an_answer_fails_although_its_request_comes_later() {
+    let attempt =
+        |status: &str| format!("client 11 1 HTTP+GET spring.cloud.gateway.route.id=pay http.status_code={status}");
+    assert_eq!(Collector::new("shop").spans(&[(MICROMETER, &attempt("UNKNOWN"))]), ["pay failed"]);
+    assert_eq!(Collector::new("shop").spans(&[(MICROMETER, &attempt("200"))]), [""; 0]);
+}
+
+#[test]
+fn an_envoy_with_the_name_of_a_sidecar_is_no_gateway() {
+    let line = |cluster: &str| {
+        json!({ "path": "/pay", "response_code": 200, "duration": 9, "response_flags": "-", "upstream_cluster": cluster }).to_string()
+    };
+    for (service, cluster, wanted) in [
+        ("cart k8s.container.name=envoy", "pay", 0),
+        ("cart k8s.container.name=envoy-sidecar", "local_app", 0),
+        ("cart-envoy", "pay", 0),
+        ("cart outrigger.proxy=sidecar", "pay", 0),
+        ("cart k8s.container.name=envoy outrigger.proxy=gateway", "pay", 1),
+        ("shop-gateway k8s.container.name=envoy", "pay", 1),
+        ("contour-envoy k8s.container.name=envoy", "pay", 1),
+        ("envoy k8s.container.name=envoy", "pay", 1),
+        ("envoy-shop-eg-e41e7b31 k8s.container.name=envoy", "httproute/shop/pay/rule/0", 1),
+    ] {
+        assert_eq!(Collector::new(service).lines(&[&line(cluster)]).len(), wanted, "{service}");
+    }
 }

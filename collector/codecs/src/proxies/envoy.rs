@@ -101,7 +101,7 @@ impl<'a> Sender<'a> {
             }
         }
         self.has_istio_clusters |= istio_direction(tags.cluster).is_some();
-        self.has_gateway_clusters |= tags.cluster.starts_with("httproute/") || tags.cluster.starts_with("grpcroute/");
+        self.has_gateway_clusters |= is_gateway_cluster(tags.cluster);
         self.acts_as_sidecar |= is_local(tags.cluster) || tags.name.starts_with("egress");
     }
 
@@ -317,6 +317,18 @@ pub(super) fn is_istio_gateway_name(name: &str) -> bool {
 pub(crate) fn is_gateway_name(name: &str) -> bool {
     words(name).any(|word| GATEWAY_WORDS.contains(&word))
         && words(name).all(|word| GATEWAY_WORDS.contains(&word) || COMMON_WORDS.contains(&word))
+}
+
+/// True for a cluster of Envoy Gateway.
+pub(crate) fn is_gateway_cluster(cluster: &str) -> bool {
+    starts_with_any(cluster, &["httproute/", "grpcroute/"])
+}
+
+/// True for the service `cart-sidecar`, and for the container `envoy` of `cart`. False if the service has a word such as `gateway`.
+pub(crate) fn is_named_as_sidecar(service: &str, container: &str) -> bool {
+    let has_gateway_word = words(service).any(|word| GATEWAY_WORDS.contains(&word) && !SIDECAR_WORDS.contains(&word));
+    let has_sidecar_word = words(container).any(|word| SIDECAR_WORDS.contains(&word));
+    !has_gateway_word && (has_sidecar_word || without_sidecar_words(service) != service)
 }
 
 /// `cart` for `cart-sidecar`, `cart-envoy-proxy` and `envoy-cart`.

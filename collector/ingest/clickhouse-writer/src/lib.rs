@@ -34,5 +34,5 @@ pub use presence::{PollState, Presence};
 pub use rollups::build_rollups;
 pub use sample_writer::{MetricSources, SampleWriter};
 pub use series_deletes::apply_series_deletes;
-pub use traced_services::watch_traced_services;
+pub use traced_services::{recall_traced_services, watch_traced_services};
 pub use writer::{Writer, WriterResources};

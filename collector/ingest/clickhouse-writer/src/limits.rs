@@ -59,3 +59,5 @@ pub(crate) const ROLLUP_READ_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// How often the senders of spans are looked up. A gateway's access log may count beside its spans for that long.
 pub(crate) const TRACED_SERVICES_INTERVAL: Duration = Duration::from_secs(5);
+/// The same for tenants that have sent no access log. Admission forgets a sender of spans after 15 minutes.
+pub(crate) const ALL_TRACED_SERVICES_INTERVAL: Duration = Duration::from_mins(10);

@@ -462,9 +462,15 @@ impl Ingest {
         }
     }
 
+    /// The memory that a request can expect to get at some time.
+    fn obtainable_bytes(&self) -> u64 {
+        let limit_bytes = self.budget.limit_bytes();
+        limit_bytes - limit_bytes / KEPT_SHARE_OF_BUDGET
+    }
+
     pub(crate) fn grow(&self, reservation: &mut Reservation, to_bytes: u64) -> Result<(), IngestError> {
         let limit_bytes = self.budget.limit_bytes();
-        let obtainable_bytes = limit_bytes - limit_bytes / KEPT_SHARE_OF_BUDGET;
+        let obtainable_bytes = self.obtainable_bytes();
         let too_large = IngestError::TooLargeForBudget { needed_bytes: to_bytes, limit_bytes: obtainable_bytes };
         if to_bytes > limit_bytes {
             return Err(too_large);

@@ -134,3 +134,5 @@ pub(crate) const RECORDED_REQUEST_BYTES: usize = 256 * 1024;
 
 /// Most parts that are opened after a start to learn which gateways send spans.
 pub(crate) const RECALLED_PARTS_MAX: usize = 8;
+/// The spans of access logs take at most this many times the bound on their message, while they are decoded.
+pub(crate) const DERIVED_SPANS_MEMORY_FACTOR: u64 = 4;

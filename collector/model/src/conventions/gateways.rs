@@ -30,6 +30,10 @@ pub struct Gateway {
     pub durations: &'static [(&'static str, u32)],
     /// The status of an attempt is always the upstream's. Other gateways write 502 or 504 where there was no response.
     pub tells_answers: bool,
+    /// It sends no span for an attempt that was cancelled, so one without a status has failed.
+    pub omits_cancelled_attempts: bool,
+    /// It also runs as a sidecar, and then writes the same lines.
+    pub may_be_sidecar: bool,
     /// What a 503 means that it has sent without an attempt.
     pub unavailable: Outcome,
     /// Its rate limiter sends the same 503. A limiter lets some requests through, which tells the two apart.
@@ -45,6 +49,8 @@ pub const OTHER_GATEWAY: Gateway = Gateway {
     line_keys: &[],
     durations: &[],
     tells_answers: false,
+    omits_cancelled_attempts: false,
+    may_be_sidecar: false,
     unavailable: Outcome::UpstreamUnreachable,
     limits_alike: false,
     has_fallbacks: false,
@@ -56,6 +62,7 @@ pub const ENVOY: Gateway = Gateway {
     line_keys: &["response_flags"],
     durations: &[("duration", MILLISECOND)],
     tells_answers: true,
+    may_be_sidecar: true,
     ..OTHER_GATEWAY
 };
 
@@ -68,7 +75,12 @@ const AGENT_ROUTE: &str = "spring-cloud-gateway.route.id";
 pub static GATEWAYS: [Gateway; 12] = [
     ENVOY,
     // Spring Cloud Gateway with Micrometer.
-    Gateway { spans: &[Mark::Key(SPRING_ROUTE)], attempts: &[Mark::Key(SPRING_ROUTE)], ..SPRING },
+    Gateway {
+        spans: &[Mark::Key(SPRING_ROUTE)],
+        attempts: &[Mark::Key(SPRING_ROUTE)],
+        omits_cancelled_attempts: true,
+        ..SPRING
+    },
     // Spring Cloud Gateway with the Java agent.
     Gateway {
         spans: &[Mark::Key(AGENT_ROUTE), Mark::RouteName("io.opentelemetry.netty")],
@@ -129,7 +141,7 @@ pub static GATEWAYS: [Gateway; 12] = [
 
 /// Whether the name of a service says that it is a gateway, even if its access log names no upstream.
 pub fn is_gateway_product(service: &str) -> bool {
-    const PRODUCTS: [&str; 6] = ["nginx", "haproxy", "traefik", "kong", "apisix", "ingress"];
+    const PRODUCTS: [&str; 7] = ["nginx", "haproxy", "traefik", "kong", "apisix", "contour", "ingress"];
     service.split(['-', '_', '.']).any(|word| PRODUCTS.contains(&word))
 }
 
@@ -153,8 +165,6 @@ pub struct RequestKeys {
     pub consumer: &'static [&'static str],
     /// What precedes the name of a request header.
     pub header_prefixes: &'static [&'static str],
-    /// A request header whose name is not told.
-    pub captured_header: &'static [&'static str],
     /// The client's address.
     pub address: &'static [&'static str],
     /// The name of the upstream.
@@ -191,7 +201,6 @@ pub const OF_SPANS: RequestKeys = RequestKeys {
     flags: &["response_flags", "exception"],
     consumer: &[CLIENT_KEY, "enduser.id", "apisix.consumer_name"],
     header_prefixes: &["http.request.header."],
-    captured_header: &[],
     address: &[
         "client.address",
         "http.client_ip",
@@ -218,7 +227,6 @@ pub const OF_ACCESS_LOGS: RequestKeys = RequestKeys {
     flags: &["response_flags", "termination_state", "limit_req_status"],
     consumer: &[CLIENT_KEY, "consumer.username", "consumer.custom_id", "consumer_name"],
     header_prefixes: &["http.request.header.", "request.headers.", "request_", "http_", ""],
-    captured_header: &["captured_request_headers"],
     address: &["client_ip", "remote_addr", "ClientHost", "downstream_remote_address", "client.address"],
     upstream: &[
         UPSTREAM_KEY,

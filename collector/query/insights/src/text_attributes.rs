@@ -1,7 +1,7 @@
-//! Reads attributes that hold text, without copying them.
+//! Reads attributes that hold text or integers, without copying them.
 
 use engine::{AttributeColumn, Batch, KeyLocation, RestColumn};
-use model::ValueKind;
+use model::{Value, ValueKind};
 
 /// The columns of a batch that hold some attributes.
 pub(crate) struct TextAttributes<'a, const N: usize> {
@@ -36,6 +36,25 @@ impl<'a, const N: usize> TextAttributes<'a, N> {
             let number = self.keys.iter().position(|key| *key == rest.key(entry));
             if let Some(number) = number.filter(|number| found[*number].is_empty()) {
                 found[number] = rest.text(entry);
+            }
+        }
+        found
+    }
+
+    /// The integer of each attribute of a record.
+    pub(crate) fn integers(&self, row: usize) -> [Option<i64>; N] {
+        let mut found = [None; N];
+        for (number, column) in self.typed.iter().filter(|(_, column)| column.is_present(row)) {
+            if let AttributeColumn::Int(integers) = column {
+                found[*number] = Some(integers.value(row));
+            }
+        }
+        let Some(rest) = &self.rest else { return found };
+        for entry in rest.entries(row).filter(|entry| rest.kind(*entry) == ValueKind::Int) {
+            if let Some(number) = self.keys.iter().position(|key| *key == rest.key(entry))
+                && let Value::Int(integer) = rest.value(entry)
+            {
+                found[number].get_or_insert(integer);
             }
         }
         found

@@ -16,7 +16,7 @@ mod status;
 mod token;
 
 pub use attribute::{Attribute, INTRINSICS, Subject};
-pub use status::{with_sent_status, without_sent_status};
+pub use status::with_sent_status;
 
 use crate::error::SearchLangError;
 use crate::limits::{CLAUSES_MAX, DEPTH_MAX, PIPE_ITEMS_MAX, TEXT_BYTES_MAX, TRACEQL_OPERATORS_MAX};

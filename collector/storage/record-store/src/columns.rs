@@ -311,8 +311,7 @@ impl<'a> SpanView<'a> {
 
     /// The status that the sender of a span gave it; see [`Span::sent_status`].
     pub fn sent_status(&self, row: usize) -> SpanStatus {
-        let is_derived = AddedAttributes(self.added_sets()[row]).has(AddedAttribute::Failure);
-        if is_derived { SpanStatus::Unset } else { self.status(row) }
+        self.status(row).as_sent(AddedAttributes(self.added_sets()[row]))
     }
 
     /// Span ids of the parents; all zero = none.

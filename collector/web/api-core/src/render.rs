@@ -102,9 +102,10 @@ pub struct SpanRecord<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<Vec<SpanEvent>>")]
     events: Option<AnyValue<'a>>,
-    /// Why the span counts as failed, if it was sent without a status. Searches call it `outrigger.failure`.
+    /// Why the span counts as failed, if it was sent without a status; `none` if it was sent as an error, and does not count as one.
+    /// Searches call it `outrigger.failure`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "Option<String>", extend("enum" = ["status_code", "error_attribute", "exception"]))]
+    #[schemars(with = "Option<String>", extend("enum" = ["status_code", "error_attribute", "exception", "outcome", "none"]))]
     failure: Option<AnyValue<'a>>,
     /// The fields that pipes computed for this span.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]

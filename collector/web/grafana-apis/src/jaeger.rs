@@ -476,7 +476,7 @@ fn tag(name: &str, value: &str) -> Filter {
     match name {
         "error" if value == "true" => equals(status, "error"),
         "error" if value == "false" => Filter::Not(Box::new(equals(status, "error"))),
-        "otel.status_code" => with_sent_status(equals(status, &value.to_ascii_lowercase())),
+        "otel.status_code" => with_sent_status(|name| name.eq_ignore_ascii_case(value)),
         "span.kind" => equals(Field::Record(RecordField::Kind), value),
         "otel.scope.name" | "otel.library.name" => equals(Field::ScopeName, value),
         _ => equals(Field::Attribute(name.into()), value),

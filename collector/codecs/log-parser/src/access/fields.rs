@@ -30,6 +30,7 @@ impl<'t> RequestLine<'t> {
         fields.add_request(self.request);
         if self.format == Format::Haproxy {
             fields.add_haproxy(self.client, self.between);
+            fields.add_appended(self.after);
         } else if self.format == Format::LoadBalancer {
             fields.add_load_balancer(self.before, self.after);
         } else if let Some(flags) = self.response_flags() {

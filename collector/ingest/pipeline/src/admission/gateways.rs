@@ -6,13 +6,13 @@
 use super::{Ingest, PreparedRequest, take};
 use crate::decoding::Decoded;
 use crate::error::IngestError;
-use crate::ledger::Protocol;
-use crate::limits::RECALLED_PARTS_MAX;
+use crate::ledger::{Protocol, RefuseReason};
+use crate::limits::{DERIVED_SPANS_MEMORY_FACTOR, RECALLED_PARTS_MAX};
 use crate::record_copies::Fingerprint;
 use crate::recorded::MARK;
 use crate::request::{Format, IngestRequest};
 use crate::store_queue::PendingRequest;
-use basics::TenantId;
+use basics::{Reservation, TenantId};
 use bytes::Bytes;
 use codecs::gateways::{Gateways, annotate, charge};
 use codecs::inflate::Coding;
@@ -59,22 +59,49 @@ impl Ingest {
             return Ok(None);
         };
         let bytes_max = MARK.len() + requests.bytes_max();
+        let held_bytes = logs.reservation.as_ref().map_or(0, Reservation::bytes);
+        let needed_bytes = held_bytes + DERIVED_SPANS_MEMORY_FACTOR * bytes_max as u64;
+        let request_hash = xxh3_128(&logs.message);
+        // A record with an id may come again in another batch.
+        let seed = |row| Fingerprint::of_row(&records.fingerprints, row).unwrap_or(request_hash ^ row as u128);
+        let write =
+            |message: &mut Vec<u8>| requests.write(&seed, &spans.accepted_times(tenant, logs.received_at), message);
+        match spans.prepare_derived(logs, bytes_max, &write) {
+            Ok(prepared) => Ok((!prepared.is_empty).then(|| Box::new(prepared))),
+            // A retry would be refused too, and the lines fit on their own.
+            Err(IngestError::Memory { .. } | IngestError::TooLargeForBudget { .. })
+                if needed_bytes > self.obtainable_bytes() =>
+            {
+                self.ledger.refuse(tenant, spans.signal, bytes_max as u64, RefuseReason::TooLarge);
+                Ok(None)
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Prepares the request of spans that `write` appends, which takes `bytes_max` at most.
+    fn prepare_derived(
+        &self,
+        logs: &PendingRequest,
+        bytes_max: usize,
+        write: &dyn Fn(&mut Vec<u8>),
+    ) -> Result<PreparedRequest, IngestError> {
+        let tenant = logs.tenant;
         let limit_bytes = self.budget.limit_bytes();
         let mut reservation = self.budget.try_reserve(0).ok_or(IngestError::Memory { limit_bytes })?;
         self.grow(&mut reservation, bytes_max as u64)?;
         let mut message = Vec::with_capacity(bytes_max);
         message.extend(MARK);
-        let request_hash = xxh3_128(&logs.message);
-        // A record with an id may come again in another batch.
-        let seed = |row| Fingerprint::of_row(&records.fingerprints, row).unwrap_or(request_hash ^ row as u128);
-        requests.write(&seed, &spans.accepted_times(tenant, logs.received_at), &mut message);
+        write(&mut message);
+        message.shrink_to_fit();
+        reservation.shrink_to(message.len() as u64);
         let plain = Bytes::from(message);
         let raw = vec![plain.clone()];
         let request =
             IngestRequest { tenant, format: Format::Protobuf, coding: Coding::Identity, raw, plain, reservation };
-        let mut prepared = spans.prepare(request, Protocol::AccessLog, logs.received_at)?;
+        let mut prepared = self.prepare(request, Protocol::AccessLog, logs.received_at)?;
         prepared.sums.protocol = Some(Protocol::AccessLog);
-        Ok((!prepared.is_empty).then(|| Box::new(prepared)))
+        Ok(prepared)
     }
 
     /// Appends the spans of a request's access logs. The lines must be refused if they are.

@@ -528,3 +528,29 @@ fn senders_wait_for_a_seal_only_while_memory_is_short() {
     assert!(store.seal().is_err());
     assert!(!shop.ingest.is_store_behind(), "waiting for a broken disk does not help");
 }
+
+#[test]
+fn an_access_log_that_fits_the_memory_is_never_refused_for_its_spans() {
+    let line = r#"{"path":"/a","status":200,"request_time":0.01,"upstream_addr":"pay:80"}"#;
+    let mut left_out = 0;
+    for count in (1..=30).map(|hundreds| 200 * hundreds) {
+        let setup = || Setup { memory_bytes: 3 * MIB, ..Setup::default() };
+        let fits_alone = {
+            let mut alone = Shop::open(setup());
+            let reply = alone.send(vec![record(line); count]);
+            alone.sync();
+            reply.take().is_ok()
+        };
+        let mut shop = Shop::open(setup());
+        shop.ingest.derive_spans_into(Arc::new(shop.ingest.sibling(Telemetry::Spans, RetentionRules::uniform(DAY))));
+        let reply = shop.send(vec![record(line); count]);
+        shop.sync();
+        assert_eq!(reply.take().is_ok(), fits_alone, "{count} lines");
+        if fits_alone {
+            let spans = &shop.ingest.ledger().view()[&(TENANT, Telemetry::Spans)];
+            assert_eq!(spans.received == count as u64, spans.refused.is_empty(), "{count} lines: {spans:?}");
+            left_out += spans.refused.len();
+        }
+    }
+    assert!(left_out > 0);
+}

@@ -120,9 +120,10 @@ impl LeafReader<'_> {
 /// In TraceQL every span has a status and a kind. Its status is the one that was sent.
 fn read_value(columns: RecordColumns<'_>, row: usize, field: &Field, guard: &QueryGuard) -> Result<Value, Stop> {
     if *field == Field::Record(RecordField::Status)
-        && columns.spans().is_some_and(|spans| spans.sent_status(row) == SpanStatus::Unset)
+        && let Some(spans) = columns.spans()
     {
-        return Ok(Value::Str("unset".into()));
+        let status = spans.sent_status(row);
+        return Ok(Value::Str(if status == SpanStatus::Unset { "unset" } else { status.name() }.into()));
     }
     Ok(match (View::stored(columns, row).value(field, guard)?, field) {
         (Cell::Value(value), _) => value,

@@ -5,7 +5,7 @@
 //! Start at [`repair_ids`].
 
 use crate::scan::{Matches, Positions};
-use model::{AddedAttribute, AddedAttributes, CollectorId, Record, SpanId, SpanKind, SpanStatus, Stream};
+use model::{AddedAttributes, CollectorId, Record, SpanId, SpanKind, SpanStatus, Stream};
 use record_store::UnreadableColumn;
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -64,8 +64,7 @@ impl<'a> OutlineColumns<'a> {
 
     pub(super) fn outline(&self, row: usize) -> Outline {
         let position = self.positions.at(row);
-        let is_error = self.statuses[row] == SpanStatus::Error.number();
-        let is_status_derived = AddedAttributes(self.added_sets[row]).has(AddedAttribute::Failure);
+        let status = SpanStatus::from_number(self.statuses[row].into());
         Outline {
             id: SpanId::new(self.ids[row]),
             parent: SpanId::new(self.parent_ids[row]),
@@ -73,8 +72,8 @@ impl<'a> OutlineColumns<'a> {
             duration: self.durations[row],
             arrival: (position.sequence, position.collector),
             kind: SpanKind::from_number(self.kinds[row].into()),
-            is_error,
-            is_sent_error: is_error && !is_status_derived,
+            is_error: status == SpanStatus::Error,
+            is_sent_error: status.as_sent(AddedAttributes(self.added_sets[row])) == SpanStatus::Error,
             is_match: false,
             position: 0,
             stream: self.streams[self.stream_indexes[row] as usize].clone(),

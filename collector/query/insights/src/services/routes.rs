@@ -1,22 +1,23 @@
 //! The routes of a gateway: their requests by outcome, where the time goes, the state of their breakers, and their clients.
 //!
 //! Requests and their durations are counted as operations are, from summaries. Those know no clients and no split of the time, so
-//! these come from `stats`, which counts stored spans without their sampling weights.
+//! one scan reads these [`details`]. A sampled span counts for as many as its trace state says.
 //!
 //! Start at [`routes`].
+
+mod details;
 
 use super::{Requests, Stats, service_filter};
 use crate::traffic::{CountScope, Selection, count};
 use basics::Timestamp;
-use executor::{Cell, CutShort, PipelineRequest, PipelineRows, QueryError, QueryGuard, Work, pipeline};
-use model::gateway::{
-    CLIENT_KEY, GATEWAY_TIME_KEY, OUTCOME_KEY, Outcome, ROUTE_KEY, RequestSource, UPSTREAM_KEY, UPSTREAM_TIME_KEY,
-};
-use model::{Field, Filter, GroupColumn, Pipe, StatColumn, StatFunction, StatGroup, TimeRange, Value};
+use details::{ClientCounts, Details};
+use executor::{CutShort, QueryError, QueryGuard, Work};
+use model::gateway::{CLIENT_KEY, Outcome, RequestSource, UPSTREAM_KEY};
+use model::{Field, Filter, TimeRange};
 use record_store::Snapshot;
 use record_store::traffic::{AdjustedCount, SpanClass, Total};
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// A breaker is open if it has refused a request this shortly before the last one of its route. It lets some through as trials.
@@ -115,9 +116,10 @@ struct Tally {
 pub fn routes(snapshot: &Snapshot, request: RoutesRequest<'_>, guard: &QueryGuard) -> Result<RoutesResult, QueryError> {
     let RoutesRequest { service, client, filter, range } = request;
     let filter = match client {
-        Some(client) => {
-            Filter::And(vec![filter.clone(), Filter::Equals { field: field(CLIENT_KEY), value: client.into() }])
-        }
+        Some(client) => Filter::And(vec![
+            filter.clone(),
+            Filter::Equals { field: Field::Attribute(CLIENT_KEY.into()), value: client.into() },
+        ]),
         None => filter.clone(),
     };
     let traffic = count(Selection { snapshot, filter: &filter, range }, CountScope::Operations(service), guard)?;
@@ -138,71 +140,49 @@ pub fn routes(snapshot: &Snapshot, request: RoutesRequest<'_>, guard: &QueryGuar
     if tallies.is_empty() {
         return Ok(result);
     }
-    let mut routes: BTreeMap<&str, RouteStats> =
-        tallies.into_iter().map(|(route, tally)| (route, tally.finish(route))).collect();
-    let filter = Filter::And(vec![service_filter(service), Filter::Exists(field(OUTCOME_KEY)), filter]);
-    let mut grouper = Grouper { snapshot, filter, range, guard, result: &mut result };
-    let columns =
-        [GATEWAY_TIME_KEY, UPSTREAM_TIME_KEY].map(|key| StatFunction::Quantile { share: 0.95, field: field(key) });
-    grouper.each_row(&[ROUTE_KEY], columns.into(), &mut |row| {
-        if let Some(route) = routes.get_mut(text(&row[0])) {
-            route.gateway_p95_nanos = whole(&row[1]);
-            route.upstream_p95_nanos = whole(&row[2]);
-        }
-    })?;
-    let mut clients: HashMap<Box<str>, BTreeMap<&str, ClientCounts>> = HashMap::new();
-    grouper.each_row(&[ROUTE_KEY, CLIENT_KEY, OUTCOME_KEY], vec![StatFunction::Count(None)], &mut |row| {
-        let Some((route, _)) = routes.get_key_value(text(&row[0])) else { return };
-        if text(&row[1]).is_empty() {
-            return;
-        }
-        let counts = clients.entry(text(&row[1]).into()).or_default().entry(route).or_default();
-        let requests = whole(&row[3]).unwrap_or(0).unsigned_abs();
-        counts.requests += requests;
-        if Outcome::named(text(&row[2])).is_some_and(|outcome| Outcome::REFUSALS.contains(&outcome)) {
-            counts.refused += requests;
-        }
-    })?;
+    let names: Vec<&str> = tallies.keys().copied().collect();
+    let mut routes: Vec<RouteStats> = tallies.into_iter().map(|(route, tally)| tally.finish(route)).collect();
+    let filter = Filter::And(vec![service_filter(service), filter]);
+    let scan = details::read(Selection { snapshot, filter: &filter, range }, &names, guard)?;
+    result.cut_short = result.cut_short.or(scan.cut_short);
+    result.work = result.work.and(scan.work);
+    let Details { times, clients } = scan.outputs.into_iter().reduce(Details::merged).unwrap_or_default();
+    for (route, times) in routes.iter_mut().zip(times) {
+        [route.gateway_p95_nanos, route.upstream_p95_nanos] = times.map(|durations| durations.percentiles([95])[0]);
+    }
     result.client_count = clients.len();
     for (client, by_route) in &clients {
         let mut all = ClientCounts::default();
         for (route, counts) in by_route {
-            all.requests += counts.requests;
-            all.refused += counts.refused;
-            if let Some(route) = routes.get_mut(route) {
-                keep_first(&mut route.clients, ROUTE_CLIENTS_MAX, client, *counts, |counts| (counts.requests, 0));
-            }
+            all.add(*counts);
+            keep_first(&mut routes[*route].clients, ROUTE_CLIENTS_MAX, client, *counts, |requests, _| (requests, 0));
         }
-        keep_first(&mut result.clients, CLIENTS_MAX, client, all, |counts| (counts.refused, counts.requests));
+        keep_first(&mut result.clients, CLIENTS_MAX, client, all, |requests, refused| (refused, requests));
     }
-    result.routes = routes.into_values().collect();
-    result.routes.sort_by_key(|route| Reverse(route.stats.requests));
+    routes.sort_by_key(|route| Reverse(route.stats.requests));
+    result.routes = routes;
     Ok(result)
 }
 
-#[derive(Debug, Clone, Copy, Default)]
-struct ClientCounts {
-    requests: u64,
-    refused: u64,
-}
-
-/// Adds a client to a ranking, if it is among the first. A higher weight comes first, and then the name decides.
+/// Adds a client to a ranking, if it is among the first. A higher weight of its requests and refusals comes first, and then the name
+/// decides.
 fn keep_first(
     ranking: &mut Vec<ClientStats>,
     count_max: usize,
     client: &str,
     counts: ClientCounts,
-    weight: fn(ClientCounts) -> (u64, u64),
+    weight: impl Fn(u64, u64) -> (u64, u64),
 ) {
-    let index = ranking.partition_point(|other| {
-        let others = ClientCounts { requests: other.requests, refused: other.refused };
-        (Reverse(weight(others)), &*other.client) < (Reverse(weight(counts)), client)
-    });
-    if index < count_max {
-        ranking
-            .insert(index, ClientStats { client: client.into(), requests: counts.requests, refused: counts.refused });
-        ranking.truncate(count_max);
+    let requests = counts.requests();
+    let refused = counts.refused();
+    let rank = (Reverse(weight(requests, refused)), client);
+    let is_before = |other: &ClientStats| (Reverse(weight(other.requests, other.refused)), &*other.client) < rank;
+    if ranking.get(count_max - 1).is_some_and(is_before) {
+        return;
     }
+    let index = ranking.partition_point(is_before);
+    ranking.insert(index, ClientStats { client: client.into(), requests, refused });
+    ranking.truncate(count_max);
 }
 
 impl Tally {
@@ -234,60 +214,5 @@ impl Tally {
             breaker,
             clients: Vec::new(),
         }
-    }
-}
-
-/// Groups the requests of a gateway, and adds what that takes to a result.
-struct Grouper<'a> {
-    snapshot: &'a Snapshot,
-    filter: Filter,
-    range: TimeRange,
-    guard: &'a QueryGuard,
-    result: &'a mut RoutesResult,
-}
-
-impl Grouper<'_> {
-    /// A row has a cell for each key, and then one for each function.
-    fn each_row(
-        &mut self,
-        keys: &[&str],
-        functions: Vec<StatFunction>,
-        each: &mut dyn FnMut(&[Cell]),
-    ) -> Result<(), QueryError> {
-        let groups = keys.iter().map(|key| GroupColumn { by: StatGroup::Field(field(key)), name: None }).collect();
-        let columns = functions.into_iter().map(|function| StatColumn { function, name: None }).collect();
-        let pipes = vec![Pipe::Stats { columns, groups }];
-        let request = PipelineRequest {
-            filter: self.filter.clone(),
-            pipes,
-            range: self.range,
-            rows_max: usize::MAX,
-            now: self.range.end,
-        };
-        let found = pipeline(self.snapshot, &request, self.guard)?;
-        self.result.cut_short = self.result.cut_short.or(found.cut_short);
-        self.result.work = self.result.work.and(found.work);
-        let PipelineRows::Table { rows, .. } = &found.rows else { unreachable!("`stats` makes a table") };
-        for row in rows {
-            each(row);
-        }
-        Ok(())
-    }
-}
-
-fn field(key: &str) -> Field {
-    Field::Attribute(key.into())
-}
-
-fn text(cell: &Cell) -> &str {
-    if let Cell::Value(Value::Str(text)) = cell { text } else { "" }
-}
-
-#[expect(clippy::cast_possible_truncation, reason = "nanoseconds need no fraction, and the cast saturates")]
-fn whole(cell: &Cell) -> Option<i64> {
-    match cell {
-        Cell::Value(Value::Int(number)) => Some(*number),
-        Cell::Value(Value::Double(number)) if number.is_finite() => Some(*number as i64),
-        Cell::Value(_) | Cell::Missing | Cell::Time(_) | Cell::Duration(_) => None,
     }
 }

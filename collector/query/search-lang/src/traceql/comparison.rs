@@ -3,7 +3,7 @@
 //! As in Tempo, a regular expression must match the whole value, and `!=` and `!~` need the attribute to exist.
 
 use super::attribute::Subject;
-use super::status::{with_sent_status, without_sent_status};
+use super::status::with_sent_status;
 use super::token::Token;
 use super::unsupported;
 use crate::error::SearchLangError;
@@ -181,9 +181,12 @@ fn on_field(
         }
         (Operator::Compare(_), ..) => return Err(invalid("status and kind can only be compared with = or !=")),
     };
-    let holds = match field {
-        Field::Record(RecordField::Status) if text == "unset" => without_sent_status(),
-        Field::Record(RecordField::Status) => with_sent_status(holds),
+    let holds = match (field, &holds) {
+        (Field::Record(RecordField::Status), Filter::Regex { regex, .. }) => {
+            let regex = ::regex::Regex::new(regex).map_err(|error| invalid(&error.to_string()))?;
+            with_sent_status(|name| regex.is_match(name))
+        }
+        (Field::Record(RecordField::Status), _) => with_sent_status(|name| name == text),
         _ => holds,
     };
     Ok(match operator {

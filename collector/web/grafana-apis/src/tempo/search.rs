@@ -14,7 +14,7 @@ use model::{
     SpanStatus, Spanset, Term, TextTarget, TraceId, Value,
 };
 use schemars::JsonSchema;
-use search_lang::traceql::{Attribute, Subject, with_sent_status, without_sent_status};
+use search_lang::traceql::{Attribute, Subject, with_sent_status};
 use serde::{Deserialize, Serialize};
 use service::ApiError;
 use service::json::Text;
@@ -170,12 +170,9 @@ fn tags(text: &str) -> Result<Vec<SpanExpr>, ApiError> {
 fn tag(key: &str, value: &str) -> SpanExpr {
     let status = Field::Record(RecordField::Status);
     match (super::tags::named_in_v1(key).subject, (key, value)) {
-        (_, ("error", "true")) => {
-            SpanExpr::Matches(with_sent_status(Filter::Equals { field: status, value: "error".into() }))
-        }
-        (Subject::Span(field), (_, "unset")) if field == status => SpanExpr::Matches(without_sent_status()),
+        (_, ("error", "true")) => SpanExpr::Matches(with_sent_status(|name| name == "error")),
         (Subject::Span(field), _) if field == status => {
-            SpanExpr::Matches(with_sent_status(substring_filter(value, field)))
+            SpanExpr::Matches(with_sent_status(|name| name.contains(&value.to_ascii_lowercase())))
         }
         (Subject::Span(field), _) => SpanExpr::Matches(substring_filter(value, field)),
         (Subject::Root(field), _) => SpanExpr::RootMatches(substring_filter(value, field)),

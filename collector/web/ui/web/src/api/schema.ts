@@ -7688,10 +7688,11 @@ export interface components {
             ends_before_start?: boolean;
             events?: components["schemas"]["SpanEvent"][];
             /**
-             * @description Why the span counts as failed, if it was sent without a status. Searches call it `outrigger.failure`.
+             * @description Why the span counts as failed, if it was sent without a status; `none` if it was sent as an error, and does not count as one.
+             *     Searches call it `outrigger.failure`.
              * @enum {string}
              */
-            failure?: "status_code" | "error_attribute" | "exception";
+            failure?: "status_code" | "error_attribute" | "exception" | "outcome" | "none";
             /** @description The fields that pipes computed for this span. */
             fields?: {
                 [key: string]: components["schemas"]["AnyCell"];

@@ -68,6 +68,8 @@ export const text = texts({
       status_code: 'Counted as failed because of its status code.',
       error_attribute: 'Counted as failed because of an error attribute.',
       exception: 'Counted as failed because it recorded an exception.',
+      outcome: 'Counted as failed because its upstream gave no answer.',
+      none: 'Sent as an error, but not counted as failed: the client was refused or gave up.',
     },
     uncounted: {
       duplicate: 'Not counted as a call: another span reports the same call.',
@@ -148,6 +150,8 @@ export const text = texts({
       status_code: '상태 코드에 따라 실패로 집계됩니다.',
       error_attribute: '오류 속성이 있어 실패로 집계됩니다.',
       exception: '예외가 기록되어 실패로 집계됩니다.',
+      outcome: '업스트림이 응답하지 않아 실패로 집계됩니다.',
+      none: '오류로 전송되었지만, 클라이언트 요청이 거부되었거나 중단된 것이므로 실패로 집계되지 않습니다.',
     },
     uncounted: {
       duplicate: '다른 스팬과 같은 호출이므로 호출 수에서 제외됩니다.',
