@@ -189,11 +189,15 @@ pub(crate) fn check_sent_errors_and_sampling(process: &OutriggerProcess) {
     send_json(process, "/v1/traces", &json!({ "resourceSpans": export }));
     let found = has_routes(process, "service=edge", &["pay: 5 served, 4 rate_limited"]);
     assert_eq!(found["routes"][0]["errors"], 0);
+    assert_eq!(found["routes"][0]["upstream_p95_nano"], Value::Null);
     assert_eq!(found["clients"][0], json!({ "client": "crawler", "requests": 8, "refused": 4 }));
 
     let searched = |q: &str| ask(process, &format!("/api/v1/spans/search?q={}", percent_encoded(q)))["records"].clone();
     assert_eq!(searched("service:edge status:error"), json!([]));
     assert_eq!(searched("service:edge outrigger.failure=none").as_array().unwrap().len(), 1);
+    let jaeger = ask(process, &format!("/api/traces?service=edge&tags={}", percent_encoded(r#"{"error":"true"}"#)));
+    assert_eq!(jaeger["data"].as_array().unwrap().len(), 1);
+    assert!(jaeger.to_string().contains(r#""key":"error""#));
     for (status, wanted) in [("error", 1), ("unset", 2), ("ok", 0)] {
         let q = percent_encoded(&format!(r#"{{ resource.service.name = "edge" && status = {status} }}"#));
         let traces = ask(process, &format!("/tempo/api/search?q={q}"));

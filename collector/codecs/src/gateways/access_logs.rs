@@ -70,9 +70,8 @@ struct Sender {
 impl Sender {
     fn new(stream: &Stream, is_gateway: bool) -> Sender {
         let container = stream.resource_text_by(&["k8s.container.name", "container.name"]).unwrap_or_default();
-        let is_stated_sidecar = stream.resource_text(PROXY_ROLE_KEY) == Some("sidecar");
         let has_sidecar_name = is_named_as_sidecar(stream.service().unwrap_or_default(), container);
-        let seems_sidecar = is_stated_sidecar || (has_sidecar_name && !is_declared_gateway(stream));
+        let seems_sidecar = has_sidecar_name && !is_declared_gateway(stream);
         Sender { place: Place::new(stream), container: hash(container), is_gateway, seems_sidecar }
     }
 }
@@ -101,7 +100,9 @@ pub(super) fn read<'a>(
     if !has_marks && !are_gateways.contains(&true) {
         return None;
     }
-    let are_sidecars: Vec<bool> = batch.streams.iter().map(Stream::is_of_sidecar).collect();
+    let is_sidecar =
+        |stream: &Stream| stream.is_of_sidecar() || stream.resource_text(PROXY_ROLE_KEY) == Some("sidecar");
+    let are_sidecars: Vec<bool> = batch.streams.iter().map(is_sidecar).collect();
     let has_marked_line = |row: usize| LINE_KEYS.is_match(batch.body.get(row).as_bytes());
     let mut lines = Vec::new();
     for (row, stream) in batch.stream.iter().map(|stream| *stream as usize).enumerate() {

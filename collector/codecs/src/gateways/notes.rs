@@ -142,7 +142,9 @@ pub fn annotate(batch: &mut DecodedRecords, notes: &[u8]) {
         }
     }
     new_attributes::insert(batch, &new);
-    for (stream, _) in batch.streams.iter_mut().zip(are_noted).filter(|(_, is_noted)| *is_noted) {
+    for (stream, _) in
+        batch.streams.iter_mut().zip(are_noted).filter(|(stream, is_noted)| *is_noted && stream.gateway().is_none())
+    {
         stream.resource.push((GATEWAY_KEY.into(), Value::Str(RequestSource::Spans.name().into())));
     }
 }

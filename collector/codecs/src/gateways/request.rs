@@ -3,7 +3,7 @@
 use super::fields::{Fact, Facts, narrowed};
 use crate::limits::FALLBACK_WAIT_MIN;
 use core::net::SocketAddr;
-use model::conventions::gateways::{FLAGS, Gateway};
+use model::conventions::gateways::{FLAGS, Gateway, RESET_FLAGS};
 use model::gateway::Outcome;
 use model::host_of_cluster;
 use regex::bytes::{Captures, Regex};
@@ -58,13 +58,14 @@ impl<'a> Request<'a> {
     pub(super) fn new(facts: &Facts<'a>) -> Request<'a> {
         let flags = facts.text(Fact::Flags);
         let status = facts.status();
+        let is_reset = status == Some(0) && flags.split(',').any(|flag| RESET_FLAGS.contains(&flag));
         Request {
             route: narrowed(facts.text(Fact::Route), |route| route),
             path: narrowed(facts.text(Fact::Path), path_within),
             upstream: upstream_name(facts),
             client: narrowed(unescaped(facts.text(Fact::Client)), without_port),
             status,
-            stated: flags.split(',').find_map(flag_outcome),
+            stated: flags.split(',').find_map(flag_outcome).or(is_reset.then_some(Outcome::GatewayFailed)),
             ..Request::default()
         }
     }

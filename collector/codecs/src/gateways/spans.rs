@@ -12,7 +12,7 @@ use super::sources::Place;
 use crate::protobuf::MessageWriter;
 use basics::{TenantId, TextHash, Timestamp};
 use model::conventions::gateways::{ENVOY, GATEWAYS, Gateway, Mark};
-use model::gateway::{Outcome, RequestSource};
+use model::gateway::{OUTCOME_KEY, Outcome, RequestSource};
 use model::{
     AddedAttribute, AddedAttributes, DecodedRecords, PEER_KEYS, Peer, ProxyRefusal, ProxyRole, SpanKind, SpanStatus,
     TimeRange, ValueKind,
@@ -84,7 +84,9 @@ struct Spans<'a> {
 
 pub(super) fn read(gateways: &Gateways, tenant: TenantId, batch: &DecodedRecords, now: Timestamp) -> Vec<u8> {
     let senders = recognise(gateways, tenant, batch, now);
-    if senders.iter().all(Option::is_none) {
+    let are_exported: Vec<bool> =
+        batch.streams.iter().map(|stream| stream.gateway() == Some(RequestSource::Spans)).collect();
+    if senders.iter().all(Option::is_none) && !are_exported.contains(&true) {
         return Vec::new();
     }
     let spans = Spans { batch, senders, keys: gateways.span_keys.of_batch(&batch.attributes) };
@@ -104,6 +106,11 @@ pub(super) fn read(gateways: &Gateways, tenant: TenantId, batch: &DecodedRecords
     }
     for (row, route) in &early_failures {
         notes.push(Note { row: *row, texts: [route, "", "", "", ""], fails: true, ..Note::default() });
+    }
+    for (row, stream) in batch.stream.iter().enumerate() {
+        if are_exported.get(*stream as usize) == Some(&true) && spans.is_exported_error_of_client(row) {
+            notes.push(Note { row, is_no_failure: true, ..Note::default() });
+        }
     }
     notes.sort_unstable_by_key(|note| note.row);
     let mut written = Vec::new();
@@ -234,6 +241,22 @@ impl<'a> Spans<'a> {
         found.sender.logged.is_some_and(|logged| logged.contains(self.end(found.row)))
     }
 
+    fn is_sent_error(&self, row: usize) -> bool {
+        let added = AddedAttributes(self.batch.spans.added.get(row).copied().unwrap_or(0));
+        self.batch.spans.status.get(row) == Some(&SpanStatus::Error.number()) && !added.has(AddedAttribute::Failure)
+    }
+
+    /// An export has the outcome of a request, but the status that its span was sent with.
+    fn is_exported_error_of_client(&self, row: usize) -> bool {
+        if !self.is_sent_error(row) {
+            return false;
+        }
+        let entry = attributes(self.batch, row).find(|(key, _)| *key == OUTCOME_KEY);
+        let outcome = entry.and_then(|(_, entry)| Outcome::named(self.batch.attributes.text.get(entry)));
+        let request = Request { is_sent_error: true, ..Request::new(&self.facts(row)) };
+        outcome.is_some_and(|outcome| request.is_error_of_client(outcome))
+    }
+
     /// Whether an attempt has failed, whatever has become of its request.
     fn has_surely_failed(&self, row: usize) -> bool {
         let kind = self.sender(row).and_then(|sender| sender.kind);
@@ -336,9 +359,7 @@ impl<'a> Spans<'a> {
         let Some(kind) = sender.kind else { return Request::default() };
         let facts = self.facts(row);
         let mut request = Request::new(&facts);
-        let added = AddedAttributes(self.batch.spans.added.get(row).copied().unwrap_or(0));
-        request.is_sent_error = self.batch.spans.status.get(row) == Some(&SpanStatus::Error.number())
-            && !added.has(AddedAttribute::Failure);
+        request.is_sent_error = self.is_sent_error(row);
         request.nanos = self.nanos(row);
         request.upstream_nanos = below.attempt.map(|_| below.nanos);
         request.attempt =

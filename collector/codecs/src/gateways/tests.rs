@@ -89,6 +89,7 @@ impl Collector {
                 "name": name.replace('+', " "), "attributes": attributes(rest),
                 "kind": 1 + ["internal", "server", "client"].iter().position(|known| *known == kind).unwrap(),
                 "startTimeUnixNano": self.now.0 - MILLISECOND * if kind == "server" { 10 } else { 8 }, "endTimeUnixNano": self.now.0,
+                "status": { "code": if rest.contains("sent=error") { 2 } else { 0 } },
             });
             json!({ "scope": { "name": scope }, "spans": [span] })
         });
@@ -512,13 +513,39 @@ fn an_envoy_with_the_name_of_a_sidecar_is_no_gateway() {
         ("cart k8s.container.name=envoy", "pay", 0),
         ("cart k8s.container.name=envoy-sidecar", "local_app", 0),
         ("cart-envoy", "pay", 0),
-        ("cart outrigger.proxy=sidecar", "pay", 0),
+        ("cart k8s.container.name=consul-dataplane", "local_app", 0),
+        ("envoy outrigger.proxy=sidecar", "pay", 0),
+        ("istio-ingressgateway container.name=istio-proxy", "pay", 1),
+        ("envoy-shop-eg-e41e7b31 k8s.container.name=envoy", "-", 1),
         ("cart k8s.container.name=envoy outrigger.proxy=gateway", "pay", 1),
         ("shop-gateway k8s.container.name=envoy", "pay", 1),
         ("contour-envoy k8s.container.name=envoy", "pay", 1),
         ("envoy k8s.container.name=envoy", "pay", 1),
-        ("envoy-shop-eg-e41e7b31 k8s.container.name=envoy", "httproute/shop/pay/rule/0", 1),
+        ("shop k8s.container.name=envoy", "httproute/shop/pay/rule/0", 1),
     ] {
         assert_eq!(Collector::new(service).lines(&[&line(cluster)]).len(), wanted, "{service}");
     }
+}
+
+#[test]
+fn an_error_that_the_client_has_caused_is_no_failure_also_after_an_export() {
+    let traefik = |rest: &str| format!("server 1 0 GET url.path=/pay sent=error http.response.status_code={rest}");
+    let shown = |service, scope, span: &str| Collector::new(service).spans(&[(scope, span)]);
+    assert_eq!(shown("shop", TRAEFIK, &traefik("403")), ["/pay unauthorised"]);
+    assert_eq!(shown("shop", TRAEFIK, &traefik("200")), ["/pay served failed"]);
+    let exported = traefik("404 outrigger.outcome=no_route");
+    assert_eq!(shown("shop outrigger.gateway=spans", TRAEFIK, &exported), ["no_route"]);
+    let envoy = |flags: &str| {
+        format!(
+            "server 1 0 pay component=proxy node_id=router~1~gw.shop~x sent=error http.status_code=0 response_flags={flags}"
+        )
+    };
+    assert_eq!(shown("shop", "envoy", &envoy("DC")), ["pay client_gave_up"]);
+    assert_eq!(shown("shop", "envoy", &envoy("LR")), ["pay gateway_failed failed"]);
+}
+
+#[test]
+fn a_value_without_a_name_after_the_request_of_haproxy_is_no_upstream() {
+    let line = r#"10.0.0.7:4 [09/Jan/2027:10:00:00.104] web web/<NOSRV> -1/-1/-1/-1/0 503 217 - - SC-- 1/1/0/0/0 0/0 "GET /x HTTP/1.1" 10.0.0.1:443"#;
+    check_lines(&[(line, "(no route) no_route 10.0.0.7")]);
 }

@@ -327,8 +327,17 @@ pub(crate) fn is_gateway_cluster(cluster: &str) -> bool {
 /// True for the service `cart-sidecar`, and for the container `envoy` of `cart`. False if the service has a word such as `gateway`.
 pub(crate) fn is_named_as_sidecar(service: &str, container: &str) -> bool {
     let has_gateway_word = words(service).any(|word| GATEWAY_WORDS.contains(&word) && !SIDECAR_WORDS.contains(&word));
-    let has_sidecar_word = words(container).any(|word| SIDECAR_WORDS.contains(&word));
-    !has_gateway_word && (has_sidecar_word || without_sidecar_words(service) != service)
+    // Envoy Gateway's deployments are named like `envoy-shop-eg-e41e7b31`.
+    let is_hash = |word: &str| word.len() == 8 && word.bytes().all(|byte| byte.is_ascii_hexdigit());
+    if has_gateway_word
+        || is_istio_gateway_name(service)
+        || (service.starts_with("envoy-") && words(service).any(is_hash))
+    {
+        return false;
+    }
+    // Consul's container is `consul-dataplane`.
+    let has_sidecar_word = words(container).any(|word| SIDECAR_WORDS.contains(&word) || word == "dataplane");
+    has_sidecar_word || without_sidecar_words(service) != service
 }
 
 /// `cart` for `cart-sidecar`, `cart-envoy-proxy` and `envoy-cart`.

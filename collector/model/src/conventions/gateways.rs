@@ -297,3 +297,6 @@ pub const FLAGS: [(&str, Outcome); 28] = [
     ("NotFoundException", Outcome::UpstreamUnreachable),
     ("CallNotPermittedException", Outcome::BreakerOpen),
 ];
+
+/// Envoy's flags for a request without a response that it has ended itself: by a reset, a time limit, or for overload.
+pub const RESET_FLAGS: [&str; 4] = ["LR", "SI", "DT", "OM"];

@@ -473,9 +473,12 @@ fn equals(field: Field, value: &str) -> Filter {
 /// A condition on a tag: some are fields of a span here.
 fn tag(name: &str, value: &str) -> Filter {
     let status = Field::Record(RecordField::Status);
+    let failure = Field::Scoped(model::AttributeScope::Record, model::AddedAttribute::Failure.key().into());
+    // It has failed, or was sent as an error.
+    let is_error = Filter::Or(vec![equals(status, "error"), equals(failure, model::NO_FAILURE)]);
     match name {
-        "error" if value == "true" => equals(status, "error"),
-        "error" if value == "false" => Filter::Not(Box::new(equals(status, "error"))),
+        "error" if value == "true" => is_error,
+        "error" if value == "false" => Filter::Not(Box::new(is_error)),
         "otel.status_code" => with_sent_status(|name| name.eq_ignore_ascii_case(value)),
         "span.kind" => equals(Field::Record(RecordField::Kind), value),
         "otel.scope.name" | "otel.library.name" => equals(Field::ScopeName, value),

@@ -30,7 +30,7 @@ impl<'t> RequestLine<'t> {
         fields.add_request(self.request);
         if self.format == Format::Haproxy {
             fields.add_haproxy(self.client, self.between);
-            fields.add_appended(self.after);
+            fields.add_appended(self.after, |_, _| {});
         } else if self.format == Format::LoadBalancer {
             fields.add_load_balancer(self.before, self.after);
         } else if let Some(flags) = self.response_flags() {
@@ -101,11 +101,11 @@ impl<'t> AccessFields<'t> {
         let (agent, rest) = quoted(rest).unwrap_or_default();
         self.add_text("referer", referer);
         self.add_text("user_agent", agent);
-        self.add_appended(rest);
+        self.add_appended(rest, AccessFields::add_unnamed);
     }
 
-    /// Reads pairs, and the values that show what they are, as ingress-nginx, APISIX and Traefik append them.
-    fn add_appended(&mut self, mut rest: &'t str) {
+    /// Reads pairs, and passes other values to `add_unnamed`.
+    fn add_appended(&mut self, mut rest: &'t str, add_unnamed: fn(&mut Self, &'t str)) {
         for _ in 0..LINE_FIELDS_MAX {
             let is_key = |key: &str| key.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
             let (key, written) = rest.split_once('=').filter(|(key, _)| is_key(key)).unwrap_or(("", rest));
@@ -113,7 +113,7 @@ impl<'t> AccessFields<'t> {
             (value, rest) = next_value(written);
             // The ids of a trace become fields of the record itself.
             if key.is_empty() {
-                self.add_unnamed(value);
+                add_unnamed(self, value);
             } else if id_key(key).is_none() {
                 self.add_text(key, value);
             }
@@ -123,6 +123,7 @@ impl<'t> AccessFields<'t> {
         }
     }
 
+    /// Reads the values that show what they are, as ingress-nginx, APISIX and Traefik append them.
     fn add_unnamed(&mut self, value: &'t str) {
         let has = |key: &str| self.texts.iter().any(|(known, _)| *known == key);
         if is_seconds(value) {

@@ -59,8 +59,6 @@ impl Ingest {
             return Ok(None);
         };
         let bytes_max = MARK.len() + requests.bytes_max();
-        let held_bytes = logs.reservation.as_ref().map_or(0, Reservation::bytes);
-        let needed_bytes = held_bytes + DERIVED_SPANS_MEMORY_FACTOR * bytes_max as u64;
         let request_hash = xxh3_128(&logs.message);
         // A record with an id may come again in another batch.
         let seed = |row| Fingerprint::of_row(&records.fingerprints, row).unwrap_or(request_hash ^ row as u128);
@@ -68,15 +66,24 @@ impl Ingest {
             |message: &mut Vec<u8>| requests.write(&seed, &spans.accepted_times(tenant, logs.received_at), message);
         match spans.prepare_derived(logs, bytes_max, &write) {
             Ok(prepared) => Ok((!prepared.is_empty).then(|| Box::new(prepared))),
-            // A retry would be refused too, and the lines fit on their own.
-            Err(IngestError::Memory { .. } | IngestError::TooLargeForBudget { .. })
-                if needed_bytes > self.obtainable_bytes() =>
-            {
+            // The lines fit on their own.
+            Err(error) if self.would_recur(&error, logs, bytes_max) => {
                 self.ledger.refuse(tenant, spans.signal, bytes_max as u64, RefuseReason::TooLarge);
                 Ok(None)
             }
             Err(error) => Err(error),
         }
+    }
+
+    /// Whether the spans of an access log, whose message takes `bytes_max` at most, would lack memory at each retry too.
+    fn would_recur(&self, error: &IngestError, logs: &PendingRequest, bytes_max: usize) -> bool {
+        if !matches!(error, IngestError::Memory { .. }) {
+            return matches!(error, IngestError::TooLargeForBudget { .. });
+        }
+        let held_bytes = logs.reservation.as_ref().map_or(0, Reservation::bytes);
+        let is_large = held_bytes + DERIVED_SPANS_MEMORY_FACTOR * bytes_max as u64 > self.obtainable_bytes();
+        let had_all_memory = held_bytes + self.budget.free_bytes() >= self.obtainable_bytes();
+        is_large && had_all_memory && !self.is_replaying()
     }
 
     /// Prepares the request of spans that `write` appends, which takes `bytes_max` at most.

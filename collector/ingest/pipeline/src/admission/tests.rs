@@ -533,7 +533,7 @@ fn senders_wait_for_a_seal_only_while_memory_is_short() {
 fn an_access_log_that_fits_the_memory_is_never_refused_for_its_spans() {
     let line = r#"{"path":"/a","status":200,"request_time":0.01,"upstream_addr":"pay:80"}"#;
     let mut left_out = 0;
-    for count in (1..=30).map(|hundreds| 200 * hundreds) {
+    for count in (100..=1_200).step_by(100) {
         let setup = || Setup { memory_bytes: 3 * MIB, ..Setup::default() };
         let fits_alone = {
             let mut alone = Shop::open(setup());
@@ -553,4 +553,18 @@ fn an_access_log_that_fits_the_memory_is_never_refused_for_its_spans() {
         }
     }
     assert!(left_out > 0);
+
+    let mut retried = 0;
+    for count in (100..=700).step_by(100) {
+        let mut shop = Shop::open(Setup { memory_bytes: 3 * MIB, ..Setup::default() });
+        shop.ingest.derive_spans_into(Arc::new(shop.ingest.sibling(Telemetry::Spans, RetentionRules::uniform(DAY))));
+        let _others = shop.budget.try_reserve(1_500 * KIB).unwrap();
+        let reply = shop.send(vec![record(line); count]);
+        shop.sync();
+        match reply.take() {
+            Ok(_) => assert_eq!(shop.ingest.ledger().view()[&(TENANT, Telemetry::Spans)].received, count as u64),
+            Err(error) => retried += usize::from(error.class().is_retryable()),
+        }
+    }
+    assert!(retried > 0, "a passing shortage costs no spans");
 }

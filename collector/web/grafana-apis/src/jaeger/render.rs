@@ -139,7 +139,7 @@ fn span(trace_id: TraceId, record: &Record, process: usize) -> JaegerSpan<'_> {
         }
         tags.extend(named("span.kind", span.kind.name()));
         tags.extend(named("otel.status_code", &span.sent_status().name().to_ascii_uppercase()));
-        if span.status == SpanStatus::Error {
+        if span.status == SpanStatus::Error || span.sent_status() == SpanStatus::Error {
             tags.push(tag("error", &Value::Bool(true)));
         }
     }

@@ -18,7 +18,7 @@ fn what_clients_of_jaeger_ask_for_becomes_a_query_over_spans() {
         min_duration: some("100ms"),
         ..TracesParams::default()
     };
-    let wanted = r#"service=cart name="GET /cart" duration>=100ms status=error http.response.status_code=503"#;
+    let wanted = r#"service=cart name="GET /cart" duration>=100ms (status=error OR outrigger.failure="none") http.response.status_code=503"#;
     assert_eq!(query(params).as_deref(), Some(wanted));
     // Grafana sends fields that are not filled in.
     let empty = TracesParams {

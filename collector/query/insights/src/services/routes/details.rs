@@ -15,7 +15,7 @@ use executor::{QueryError, QueryGuard};
 use model::gateway::{CLIENT_KEY, GATEWAY_TIME_KEY, OUTCOME_KEY, Outcome, ROUTE_KEY, UPSTREAM_TIME_KEY};
 use model::{AddedAttribute, AttributeScope, Field, Filter};
 use record_store::traffic::{AdjustedCount, Weight, WeightedDurations};
-use record_store::{Aggregation, GroupSummary, Measure, SummaryRequest, TimeSlots};
+use record_store::{Aggregation, GroupSummary, Measure, NumberKind, SummaryRequest, TimeSlots};
 use std::collections::HashMap;
 
 const TEXT_KEYS: [&str; 3] = [ROUTE_KEY, OUTCOME_KEY, CLIENT_KEY];
@@ -172,7 +172,8 @@ impl SummaryAccumulator for Reader<'_> {
             let summary = summaries.get(row);
             let durations = &mut self.details.times[route];
             if let Some(summary) = summary {
-                for (durations, numbers) in durations.iter_mut().zip(&summary.numbers) {
+                let measured = durations.iter_mut().zip(&summary.numbers);
+                for (durations, numbers) in measured.filter(|(_, numbers)| numbers.kind != NumberKind::Missing) {
                     for (nanos, count) in numbers.integers() {
                         added_bytes += durations.for_weight(weight).add_many(nanos, count);
                     }
