@@ -26,6 +26,8 @@ fn a_collector_stops_counting_an_access_log_once_another_has_stored_the_spans() 
     });
 
     let newcomer = fleet.start("c");
-    send_json(&newcomer, "/v1/logs", &access_log("gateway", &[("/pay/1", 200)]));
-    assert_eq!(balanced_spans(&newcomer).received, 0, "a collector knows the senders of spans from its start");
+    for service in ["gateway", "gateway-without-spans"] {
+        send_json(&newcomer, "/v1/logs", &access_log(service, &[("/pay/1", 200)]));
+    }
+    assert_eq!(balanced_spans(&newcomer).received, 1, "a collector knows the senders of spans from its start");
 }

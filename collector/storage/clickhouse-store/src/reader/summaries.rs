@@ -196,7 +196,11 @@ impl<'a> SummaryPlan<'a> {
             groups.columns.insert("trace_id");
         }
         // It tells a derived status from one that was sent, and likewise for attributes.
-        if sources.records.records.signal == Signal::Spans && fields.contains(&Field::Record(RecordField::Status)) {
+        let is_added = |key: &str| model::AddedAttribute::ALL.iter().any(|added| added.key() == key);
+        let needs_added_set = fields.iter().any(|field| {
+            *field == Field::Record(RecordField::Status) || matches!(field, Field::Scoped(_, key) if is_added(key))
+        });
+        if sources.records.records.signal == Signal::Spans && needs_added_set {
             groups.columns.insert("added_attributes");
         }
         if request.ignores_literals {
