@@ -139,7 +139,9 @@ impl BackendKind {
             (RabbitMq, NamedGroups) => No("use `queue`"),
             (Kafka, NamedQueues) => No("use `group` and `filter`"),
             (Embedded, _) | (RabbitMq | Kafka, Replicas | NativeClients) | (Kafka, Seeking) => Yes(""),
-            (RabbitMq | Kafka, IdempotencyKeys) => No("omit the key, and let consumers skip ids that they have seen"),
+            (RabbitMq | Kafka, IdempotencyKeys) => {
+                Yes("at the replica that has confirmed the first publish, until it restarts")
+            }
             (RabbitMq, EarlierMessages) => {
                 Yes("for the first subscription, those published over HTTP that no queue received")
             }

@@ -3,6 +3,7 @@
 mod counts;
 mod dead_letters;
 mod definitions;
+mod duplicates;
 mod evictions;
 mod handover;
 mod logs;
@@ -72,6 +73,7 @@ pub struct BrokerBackend {
     sessions: Mutex<HashMap<String, sessions::Claim>>,
     suspended: Mutex<HashMap<String, handover::SuspendedClaim>>,
     counts: Mutex<counts::Counts>,
+    recent_ids: Mutex<queue_engine::RecentIds>,
     /// One lock for each name that is being created, changed, deleted or scanned.
     locks: Mutex<HashMap<String, Weak<tokio::sync::Mutex<()>>>>,
     tasks: Tasks,
@@ -103,6 +105,7 @@ impl BrokerBackend {
             sessions: Mutex::default(),
             suspended: Mutex::default(),
             counts: Mutex::default(),
+            recent_ids: Mutex::default(),
             locks: Mutex::default(),
             tasks: Tasks::new(),
             leaving: Shutdown::new(),
@@ -198,9 +201,7 @@ impl QueueBackend for BrokerBackend {
         topic: &Name,
         messages: Arc<[NewMessage]>,
     ) -> Result<Verdicts, BackendError> {
-        let now = self.context.clock.now();
-        let admitted = self.admit(&messages, now)?;
-        self.publish_admitted(tenant, topic, admitted).await
+        self.store_once(tenant, topic, &messages, |admitted| self.publish_admitted(tenant, topic, admitted)).await
     }
 
     async fn subscribe(&self, subscription: SubscriptionRef<'_>) -> Result<(), BackendError> {

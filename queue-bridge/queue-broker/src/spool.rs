@@ -10,7 +10,7 @@ use crate::backend::BrokerBackend;
 use crate::broker::OutgoingMessage;
 use crate::envelope::Envelope;
 use crate::limits::{BATCH_MESSAGES, RETRY_PAUSE};
-use basics::{Clock, MemoryBudget, TenantName, error_chain};
+use basics::{MemoryBudget, TenantName, error_chain};
 use parking_lot::Mutex;
 use queue_backend::limits::{PULL_BYTES_MAX, WAIT_MAX};
 use queue_backend::{BackendError, Pull, QueueBackend, Verdicts};
@@ -39,7 +39,6 @@ pub struct Spool {
     local: Arc<EmbeddedQueue>,
     remote: Arc<BrokerBackend>,
     name: Name,
-    clock: Arc<dyn Clock>,
     memory: MemoryBudget,
     /// The tenants that have a task which forwards their messages.
     tenants: Mutex<HashSet<TenantName>>,
@@ -54,7 +53,6 @@ impl Spool {
             local,
             remote,
             name: SPOOL.parse().expect("it is a valid name"),
-            clock: context.clock.clone(),
             memory: context.budget.clone(),
             tenants: Mutex::default(),
             tasks: Tasks::new(),
@@ -77,12 +75,21 @@ impl Spool {
         topic: &Name,
         messages: &[NewMessage],
     ) -> Result<Verdicts, BackendError> {
-        let mut wrapped = Vec::with_capacity(messages.len());
+        self.remote.store_once(tenant, topic, messages, |admitted| self.keep(tenant, topic, admitted)).await
+    }
+
+    /// Writes admitted messages to the local disk.
+    async fn keep(
+        self: &Arc<Self>,
+        tenant: &TenantName,
+        topic: &Name,
+        admitted: Vec<Result<OutgoingMessage<'_>, BackendError>>,
+    ) -> Result<Verdicts, BackendError> {
+        let mut wrapped = Vec::with_capacity(admitted.len());
         let mut keep = |outgoing: OutgoingMessage<'_>| {
             wrapped.push(wrap(&outgoing, topic));
             PublishOutcome { sequence: outgoing.envelope.sequence, is_duplicate: false }
         };
-        let admitted = self.remote.admit(messages, self.clock.now())?;
         let mut verdicts: Verdicts = admitted.into_iter().map(|outgoing| outgoing.map(&mut keep)).collect();
         self.ensure_forwarded(tenant);
         let stored = self.local.publish(tenant, &self.name, wrapped.into()).await?;

@@ -1,9 +1,10 @@
 //! The idempotency keys of a topic, bounded by age and by count.
 
 use crate::limits::{IDS_PER_TOPIC_MAX, IDS_WINDOW};
-use crate::message::Fingerprint;
+use crate::message::{Fingerprint, NewMessage};
 use basics::Timestamp;
 use std::collections::{HashMap, VecDeque};
+use xxhash_rust::xxh3::xxh3_128;
 
 /// A key that was used.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -20,6 +21,40 @@ pub(crate) struct KnownIds {
     in_order: VecDeque<(Timestamp, u128)>,
     /// Keys removed from the front, so that a key's index, counted from the first ever added, is stable.
     pruned: u64,
+}
+
+/// The keys of all topics, for a backend that does not keep them with its messages.
+#[derive(Debug, Default)]
+pub struct RecentIds(KnownIds);
+
+/// The idempotency key of a message, with the hash of its payload.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct IdempotencyKey(Fingerprint);
+
+impl IdempotencyKey {
+    /// `None` for a message without a key.
+    pub fn from_message(message: &NewMessage) -> Option<IdempotencyKey> {
+        message.fingerprint().map(IdempotencyKey)
+    }
+
+    /// The hash of the key alone.
+    pub fn id(self) -> u128 {
+        self.0.id
+    }
+}
+
+impl RecentIds {
+    /// The earlier use of a key in a topic, with the sequence of its message. `topic` must also tell tenants apart.
+    pub fn find(&self, topic: &str, key: IdempotencyKey, now: Timestamp) -> Option<(IdempotencyKey, u64)> {
+        let known = self.0.find(key.0.id ^ xxh3_128(topic.as_bytes()), now)?;
+        Some((IdempotencyKey(Fingerprint { id: key.0.id, ..known.fingerprint }), known.sequence))
+    }
+
+    /// Remembers the key of a stored message. Beyond [`IDS_PER_TOPIC_MAX`] keys in all, the oldest are forgotten.
+    pub fn add(&mut self, topic: &str, key: IdempotencyKey, sequence: u64, now: Timestamp) {
+        let fingerprint = Fingerprint { id: key.0.id ^ xxh3_128(topic.as_bytes()), ..key.0 };
+        self.0.add(KnownId { fingerprint, sequence, at: now });
+    }
 }
 
 impl KnownIds {

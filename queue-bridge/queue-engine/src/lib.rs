@@ -54,6 +54,7 @@ pub use dead_letters::{DeadLetter, DeadLetterSelection, Redriven};
 pub use engine::{Engine, OnReady, SubscriptionId, SubscriptionRef, UnreadGroup, WhenDurable};
 pub use error::QueueError;
 pub use filter::Filter;
+pub use ids::{IdempotencyKey, RecentIds};
 pub use message::{HeaderValue, Message, NewMessage};
 pub use name::Name;
 pub use open_message::DeadReason;

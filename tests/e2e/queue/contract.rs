@@ -35,6 +35,7 @@ pub(super) const CONTRACT: &[Case] = cases![
     a_deleted_subscription_or_topic_starts_afresh,
     an_invalid_message_of_a_batch_is_refused_alone,
     a_feature_works_or_is_refused_by_name,
+    a_repeated_idempotency_key_or_event_is_stored_once,
     the_command_line_and_the_metrics_show_the_subscription,
 ];
 
@@ -548,9 +549,31 @@ fn a_feature_works_or_is_refused_by_name(client: &Client) {
         assert_eq!(client.try_settle(&[again], &json!({ "action": "ack" })), ["lease_lost"]);
         assert_eq!(client.take_one()["data"], "first");
     }
-    let response = client.request("POST", "/messages", &[("idempotency-key", "k")], b"x");
-    let wanted = if client.backend == Embedded { (201, None) } else { (400, Some("not_supported")) };
-    assert_eq!((response.status, response.json().unwrap()["error"]["code"].as_str()), wanted);
+}
+
+fn a_repeated_idempotency_key_or_event_is_stored_once(client: &Client) {
+    // With a broker, each replica knows its own keys.
+    let client = &Client::new(&[client.next_address()], &client.topic);
+    client.subscribe(&json!({}));
+    let publish = |headers: &[(&str, &str)], body: &[u8]| client.request("POST", "/messages", headers, body);
+    let key = [("idempotency-key", "k")];
+    let [first, again] = [publish(&key, b"x"), publish(&key, b"x")];
+    assert_eq!([first.status, again.status, publish(&key, b"y").status], [201, 200, 409]);
+    assert_eq!(first.json().unwrap()["sequence"], again.json().unwrap()["sequence"]);
+    let event = |source| [("ce-specversion", "1.0"), ("ce-id", "k"), ("ce-source", source), ("ce-type", "paid")];
+    assert_eq!(["/a", "/a", "/b"].map(|source| publish(&event(source), source.as_bytes()).status), [201, 200, 201]);
+
+    let message = |key: &str, data: &str| json!({ "idempotency_key": key, "data": data, "content_type": "text/plain" });
+    let messages = [message("l", "l"), message("k", "x"), message("l", "l"), message("l", "other"), message("m", "m")];
+    let batch = client.call("POST", "/messages/batch", &json!({ "messages": messages }));
+    let results = batch["results"].as_array().unwrap().iter();
+    let shown = Vec::from_iter(results.map(|result| result.get("duplicate").unwrap_or(&result["error"]["code"])));
+    assert_eq!(json!(shown), json!([false, true, true, "id_reused", false]));
+    assert_eq!(payloads(&client.take(5)), ["/a", "/b", "l", "m", "x"]);
+    client.expect_none();
+
+    assert_eq!(client.request("DELETE", "", &[], &[]).status, 204);
+    assert_eq!(publish(&key, b"x").status, 201, "a new topic of the same name has no keys");
 }
 
 fn the_command_line_and_the_metrics_show_the_subscription(client: &Client) {

@@ -9,14 +9,11 @@ use crate::limits::BROKER_DEADLINE;
 use crate::queue::Destination;
 use basics::{TenantName, Timestamp};
 use futures_util::future::join_all;
-use queue_backend::{BackendError, Capability, QueueBackend, Verdicts};
+use queue_backend::{BackendError, QueueBackend, Verdicts};
 use queue_engine::limits::{DELAY_MAX, PUBLISH_BYTES_MAX, PUBLISH_MESSAGES_MAX};
 use queue_engine::{Name, NewMessage, PublishOutcome, QueueError};
 use std::collections::BTreeMap;
 use tokio::time::{Instant, timeout};
-
-/// The header that a CloudEvent has, and other messages have not.
-const EVENT_SOURCE: &str = "ce-source";
 
 /// Each message of a publish with its envelope, or why it is refused.
 pub(crate) type AdmittedMessages<'m> = Vec<Result<OutgoingMessage<'m>, BackendError>>;
@@ -40,11 +37,6 @@ impl BrokerBackend {
             .zip(first..)
             .map(|(message, sequence)| {
                 bytes += message.check()?;
-                // This backend cannot deduplicate, so an idempotency key is refused rather than ignored. Every CloudEvent
-                // has an id, so that id is not taken as a request for deduplication.
-                if message.is_id_idempotent && !message.headers.iter().any(|(name, _)| name == EVENT_SOURCE) {
-                    return Err(self.kind().unsupported(Capability::IdempotencyKeys));
-                }
                 let envelope = Envelope::for_new(message, sequence, now);
                 if envelope.deliver_at.is_some_and(|at| at.since(now) > DELAY_MAX) {
                     return Err(QueueError::Invalid("a message may be delayed by at most a year".to_owned()).into());
