@@ -35,6 +35,11 @@ impl ApiError {
         &self.message
     }
 
+    /// The status of its response.
+    pub(crate) fn status(&self) -> StatusCode {
+        status_for_class(self.class, self.code)
+    }
+
     /// Converts it to an entry of a list of results.
     pub(crate) fn into_reason(self) -> ErrorDetails {
         service::ApiError::new(self.class, self.message).with_code(self.code).into_body().error
@@ -82,7 +87,7 @@ impl From<BackendError> for ApiError {
 
 impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
-        let status = status_for_class(self.class, self.code);
+        let status = self.status();
         let is_retryable = self.class.is_retryable();
         let mut response = (status, Json(ErrorBody { error: self.into_reason() })).into_response();
         if is_retryable {

@@ -1,6 +1,7 @@
 //! The HTTP service: the API, health and metrics.
 
 use crate::routes::Api;
+use crate::sqs;
 use http::{Method, Request, Response};
 use service::{Access, Body, Health, Registry, RequestMetrics, ResponseBody, Scope, status_page};
 use std::convert::Infallible;
@@ -61,6 +62,9 @@ impl Service<Request<Body>> for HttpApp {
             let status = pages.status(request.uri().path()).await;
             let response = match status {
                 Some(page) => page,
+                None if sqs::is_request(request.method(), request.uri().path()) => {
+                    Box::pin(sqs::respond(&pages.api, request)).await
+                }
                 None => pages.api.respond(request).await,
             };
             pages.metrics.note(response.status(), response.headers(), begun.elapsed());

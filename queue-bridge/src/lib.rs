@@ -1,6 +1,6 @@
 //! The queue-bridge: one address for the messages of every service.
 //!
-//! A `queue_backend::QueueBackend` holds the messages. Here are the HTTP API, webhooks, the calls between replicas, and what
+//! A `queue_backend::QueueBackend` holds the messages. Here are the HTTP API, SQS's protocol, webhooks, the calls between replicas, and what
 //! operators see.
 //!
 //! Start at [`QueueBridge::prepare`] for start-up, at `routes` for the API.
@@ -35,6 +35,7 @@ pub mod requirements;
 mod responses;
 mod routes;
 mod settle;
+mod sqs;
 mod subscription_json;
 mod subscriptions;
 mod target;

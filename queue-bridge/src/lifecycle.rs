@@ -13,6 +13,7 @@ use crate::push::Pusher;
 use crate::replica_listener::ReplicaListener;
 use crate::replicas::Forwarder;
 use crate::routes::Api;
+use crate::sqs;
 use crate::tenant_shares::TenantShares;
 use crate::waiters::Waiters;
 use queue_backend::traces::Traces;
@@ -126,7 +127,8 @@ impl PreparedBridge {
         let waiters = state.waiters.clone();
         backend_metrics::show(&registry, backends.clone(), waiters.clone(), state.clock.clone());
         let metrics = RequestMetrics::new(&registry, "queue_http");
-        let front = Arc::new(AccessControl::new(guard, auth, Arc::new(app::access)));
+        let front =
+            Arc::new(AccessControl::new(guard, auth, Arc::new(app::access)).refusing_with(Arc::new(sqs::refuse)));
         let listeners = ListenerGroup::new();
         let pusher = Pusher::new(state.clone(), PushCounts::new(&registry), server.settings.connections_max / 2);
         listeners.spawn("push of messages", |_| pusher.run());

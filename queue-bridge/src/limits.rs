@@ -50,3 +50,17 @@ pub(crate) const CONSUMERS_MAX: usize = 10_000;
 pub(crate) const CONSUMER_KEPT: Duration = Duration::from_secs(3_600);
 /// A longer `User-Agent` is cut.
 pub(crate) const CONSUMER_TEXT_BYTES_MAX: usize = 120;
+/// Largest body of a request that sends messages in SQS's protocol. JSON's escapes can make a text six times as long.
+pub(crate) const SQS_SEND_BYTES_MAX: u64 = 8 * MIB;
+/// Largest message in that protocol, with its attributes, and largest batch. This limit and the following ones are those of SQS.
+pub(crate) const SQS_MESSAGE_BYTES_MAX: usize = 1 << 20;
+/// Entries of a batch, and messages of a response.
+pub(crate) const SQS_BATCH_MAX: usize = 10;
+/// Attributes of a message that is sent.
+pub(crate) const SQS_ATTRIBUTES_MAX: usize = 10;
+/// Queues of one list.
+pub(crate) const SQS_QUEUES_MAX: u64 = 1_000;
+/// The longest delay, wait and visibility timeout.
+pub(crate) const SQS_DELAY_SECONDS_MAX: u64 = 900;
+pub(crate) const SQS_WAIT_SECONDS_MAX: u64 = 20;
+pub(crate) const SQS_VISIBILITY_SECONDS_MAX: u64 = 43_200;

@@ -14,13 +14,13 @@ use axum::extract::{Request, State};
 use axum::response::Response;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use basics::Timestamp;
+use basics::{TenantName, Timestamp};
 use bytes::Bytes;
 use http::{HeaderMap, Method, StatusCode, header};
 use queue_backend::trace_headers::{TRACE_HEADERS, trace_name};
 use queue_backend::{Verdicts, new_id};
 use queue_engine::limits::{HEADERS_MAX, PUBLISH_MESSAGES_MAX};
-use queue_engine::{HeaderValue, NewMessage, PublishOutcome, When};
+use queue_engine::{HeaderValue, Name, NewMessage, PublishOutcome, When};
 use queue_rabbitmq::properties::ROUTING_KEY;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -169,7 +169,7 @@ pub(crate) async fn one(
         }
         PublishContent::One(message) => message,
     };
-    let verdict = publish_durably(state, &target, message.clone()).await?.pop();
+    let verdict = publish_durably(state, &target.tenant, &target.topic, message.clone()).await?.pop();
     let PublishOutcome { sequence, is_duplicate } =
         verdict.ok_or_else(|| ApiError::invalid("no message was sent"))??;
     let spooled = state.spool.is_some();
@@ -479,7 +479,7 @@ async fn publish_many(
         message.id = new_id(now);
     }
     let ids: Vec<String> = messages.iter().map(|message| message.id.clone()).collect();
-    let verdicts = publish_durably(state, target, messages.into()).await?;
+    let verdicts = publish_durably(state, &target.tenant, &target.topic, messages.into()).await?;
     let spooled = state.spool.is_some();
     let results = ids.into_iter().zip(verdicts).map(|(id, verdict)| match verdict {
         Ok(PublishOutcome { sequence, is_duplicate }) => {
@@ -491,8 +491,12 @@ async fn publish_many(
 }
 
 /// Publishes, and waits until the messages are durable.
-async fn publish_durably(state: &ApiState, target: &Target, messages: Arc<[NewMessage]>) -> Result<Verdicts, ApiError> {
-    let Target { tenant, topic, .. } = target;
+pub(crate) async fn publish_durably(
+    state: &ApiState,
+    tenant: &TenantName,
+    topic: &Name,
+    messages: Arc<[NewMessage]>,
+) -> Result<Verdicts, ApiError> {
     let began = state.clock.now();
     let verdicts = match &state.spool {
         Some(spool) => Box::pin(spool.publish(tenant, topic, &messages)).await?,

@@ -27,7 +27,7 @@ use tower_service::Service;
 #[derive(Clone)]
 pub(crate) struct Api {
     router: Router,
-    state: ApiState,
+    pub(crate) state: ApiState,
 }
 
 impl Api {

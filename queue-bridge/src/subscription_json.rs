@@ -302,6 +302,14 @@ impl PositionBody {
 }
 
 impl SubscriptionBody {
+    pub(crate) fn lease(&self) -> Duration {
+        Duration::from_millis(self.settings.lease_ms)
+    }
+
+    pub(crate) fn attempts_max(&self) -> u32 {
+        self.settings.max_attempts
+    }
+
     pub(crate) fn new(view: &SubscriptionView, backend: BackendKind, now: Timestamp) -> SubscriptionBody {
         SubscriptionBody {
             name: view.name.to_string(),

@@ -8,4 +8,5 @@ mod cloud_events;
 mod harness;
 mod openapi;
 mod push;
+mod sqs;
 mod waiting;

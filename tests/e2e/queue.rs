@@ -2,6 +2,7 @@
 
 mod contract;
 pub(crate) mod deployment;
+mod sqs;
 mod suite_brokers;
 mod suite_failover;
 mod trace;

@@ -264,9 +264,9 @@ pub(crate) const SUITES: &[Suite] = &[
     },
     Suite {
         name: "brokers",
-        summary: "RabbitMQ and Kafka as backends: the contract, replicas, outages, native and generated clients",
+        summary: "RabbitMQ and Kafka as backends: the contract, replicas, outages, native, generated and SQS clients",
         budget: seconds(280),
-        installation: seconds(240),
+        installation: seconds(360),
         subjects: &["queue-bridge", "queue-broker", "queue-kafka", "queue-rabbitmq"],
         needs: &[
             LINUX,
@@ -281,6 +281,7 @@ pub(crate) const SUITES: &[Suite] = &[
             RABBITMQ,
             KAFKA,
             NATIVE_CLIENTS,
+            SQS_CLIENTS,
             SHOP,
         ],
         steps: &[at_once(3, E2E_WITH_DEV_BINARY)],

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use http::request::Parts;
 use http::{HeaderName, HeaderValue, Method, Response, Version, header};
 
-use crate::auth::Auth;
+use crate::auth::{AWS_TOKEN_HEADER, Auth};
 use crate::caller::{Access, Caller, Proof};
 use crate::connection_info::ConnectionInfo;
 use crate::cors;
@@ -102,6 +102,7 @@ impl AccessControl {
         if let Some(credential) = request.headers.remove(header::AUTHORIZATION) {
             request.extensions.insert(ShownCredential::new(credential));
         }
+        request.headers.remove(AWS_TOKEN_HEADER);
         match access {
             Access::Open => Ok(caller),
             Access::Needs(scope) => caller.require(scope).map(|()| caller),

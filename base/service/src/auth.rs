@@ -18,7 +18,7 @@ use std::sync::Arc;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use basics::TenantName;
-use http::{HeaderMap, header};
+use http::{HeaderMap, HeaderName, header};
 
 use crate::caller::{Caller, CredentialCheck, Proof, Revocable, Tenants};
 use crate::connection_info::ConnectionInfo;
@@ -232,6 +232,9 @@ pub fn named_tenant(headers: &HeaderMap) -> Result<Option<TenantName>, Refusal> 
     parse_tenant(text).map(Some).ok_or(Refusal::Tenant)
 }
 
+/// The header in which AWS's SDKs send their session token.
+pub(crate) const AWS_TOKEN_HEADER: HeaderName = HeaderName::from_static("x-amz-security-token");
+
 /// Parses a tenant name, including our own.
 pub fn parse_tenant(text: &str) -> Option<TenantName> {
     let self_tenant = TenantName::self_tenant();
@@ -241,6 +244,7 @@ pub fn parse_tenant(text: &str) -> Option<TenantName> {
 /// The token in `authorization`; a header of another kind, or one too long, is an unknown token.
 ///
 /// Clients of Loki and Elasticsearch send it as the password of any user, or as an API key with any id or none.
+/// AWS's SDKs send it as their session token. Their signature cannot be verified, since only hashes of tokens are kept.
 fn token_in(headers: &HeaderMap) -> Option<Cow<'_, str>> {
     let value = headers.get(header::AUTHORIZATION)?;
     let text = value.to_str().ok().filter(|text| text.len() <= CREDENTIAL_BYTES_MAX).unwrap_or_default();
@@ -250,6 +254,7 @@ fn token_in(headers: &HeaderMap) -> Option<Cow<'_, str>> {
         "bearer" => credential.trim().into(),
         "basic" => decode_password(credential).unwrap_or_default(),
         "apikey" => decode_password(credential).unwrap_or(credential.trim().into()),
+        "aws4-hmac-sha256" => headers.get(AWS_TOKEN_HEADER)?.to_str().unwrap_or_default().into(),
         _ => Cow::default(),
     })
 }

@@ -79,7 +79,7 @@ pub use loop_watch::watch_loop;
 pub use maintenance_lock::{MaintenanceGuard, MaintenanceLock};
 pub use metrics::{MetricDef, Registry};
 pub use priority::{BackgroundThreads, stand_back};
-pub use refusal::{Refusal, full};
+pub use refusal::{Refusal, full, refuse_in_json};
 pub use request_metrics::RequestMetrics;
 pub use response_body::{BoxError, ResponseBody};
 pub use scope::{Scope, Scopes};

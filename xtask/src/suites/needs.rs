@@ -85,6 +85,8 @@ pub(super) const SHIPPERS: Need =
     Script("tests/real-input/shippers/prepare.sh", "rsyslog, syslog-ng, and clients of Loki, Elasticsearch and Zipkin");
 pub(super) const LOG_WRITERS: Need =
     Script("tests/real-input/log-files/prepare.sh", "Tomcat, Spring Boot, Logback, Log4j and zap");
+pub(super) const SQS_CLIENTS: Need =
+    Script("tests/real-input/queue/sqs/prepare.sh", "Spring Cloud AWS, boto3, sqs-consumer, and AWS's SDK for Go");
 pub(super) const LIBRARY: Need = Script("tests/real-input/incidents/prepare.sh", "Django, Celery and Express");
 pub(super) const SPRING: Need = Script("tests/real-input/spring/prepare.sh", "Spring Boot, the Java agent, and Go");
 pub(super) const GATEWAYS: Need = Script("tests/real-input/gateways/prepare.sh", "Spring Cloud Gateway and Traefik");
