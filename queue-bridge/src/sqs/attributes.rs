@@ -109,9 +109,9 @@ impl Attributes {
 
     /// Keeps those that one of the patterns names: `All`, `*`, `.*`, a prefix such as `shop.*`, or a whole name.
     pub(super) fn retain(&mut self, patterns: &[String]) {
-        let matches = |pattern: &str, name: &str| match pattern.strip_suffix(".*") {
-            Some(prefix) => name.starts_with(prefix),
-            None => ["All", "*", name].contains(&pattern),
+        let matches = |pattern: &str, name: &str| {
+            let has_prefix = pattern.strip_suffix('*').is_some_and(|prefix| name.starts_with(prefix));
+            has_prefix || ["All", ".*", name].contains(&pattern)
         };
         self.0.retain(|name, _| patterns.iter().any(|pattern| matches(pattern, name)));
     }

@@ -53,10 +53,8 @@ pub(super) async fn create(call: &Call<'_>, parameters: Parameters) -> Result<Re
 /// `GetQueueUrl`.
 pub(super) async fn url(call: &Call<'_>, parameters: Parameters) -> Result<Response, SqsError> {
     let queue = QueueName::parse(required(parameters.queue_name, "QueueName")?)?;
-    if let Err(error) = find(call, &queue).await {
-        check_unambiguous(call, &queue).await?;
-        return Err(error);
-    }
+    check_unambiguous(call, &queue).await?;
+    find(call, &queue).await?;
     Ok(short_response(&json!({ "QueueUrl": call.queue_url(&queue.text) })))
 }
 
@@ -169,7 +167,7 @@ async fn find(call: &Call<'_>, queue: &QueueName) -> Result<(TopicBody, Option<S
 }
 
 /// Refuses `shop.orders` while a topic has that whole name, because its messages would go to the topic `shop`.
-async fn check_unambiguous(call: &Call<'_>, queue: &QueueName) -> Result<(), SqsError> {
+pub(super) async fn check_unambiguous(call: &Call<'_>, queue: &QueueName) -> Result<(), SqsError> {
     let name = queue.stem();
     let Ok(whole) = name.parse() else { return Ok(()) };
     if whole == queue.topic || call.state().backend.topic(&call.caller.tenant, &whole).await.is_err() {

@@ -4,6 +4,7 @@ use super::attributes::{AttributeJson, Attributes, GROUP_HEADER, body_digest, me
 use super::call::{Call, parse_response};
 use super::error::{ErrorKind, SqsError, within};
 use super::queue_name::QueueName;
+use super::queues::check_unambiguous;
 use super::trace_header::{self, PYTHON_ATTRIBUTE, SYSTEM_ATTRIBUTE};
 use crate::limits::{SQS_BATCH_MAX, SQS_VISIBILITY_SECONDS_MAX, SQS_WAIT_SECONDS_MAX};
 use crate::message_json::MessageFields;
@@ -77,6 +78,7 @@ pub(super) async fn receive(call: &Call<'_>, parameters: Parameters) -> Result<R
         let seconds = within(seconds, 0..=SQS_VISIBILITY_SECONDS_MAX, "VisibilityTimeout")?;
         pull["lease_ms"] = (1_000 * seconds).max(1).into();
     }
+    check_unambiguous(call, &queue).await?;
     let pulled = call.api_bytes(Method::POST, &queue.subscription_path("/pull"), &pull).await?;
     let system_names = [parameters.attribute_names, parameters.message_system_attribute_names];
     let view = View {

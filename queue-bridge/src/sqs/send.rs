@@ -5,6 +5,7 @@ use super::batch::{self, Batch};
 use super::call::{Call, short_response};
 use super::error::{ErrorKind, SqsError, required, within};
 use super::queue_name::QueueName;
+use super::queues::check_unambiguous;
 use super::trace_header::{self, PYTHON_ATTRIBUTE, SYSTEM_ATTRIBUTE};
 use crate::api_error::ApiError;
 use crate::body::{self, WholeBody};
@@ -118,6 +119,7 @@ async fn publish(
     queue: &QueueName,
     entries: Vec<Result<Prepared, SqsError>>,
 ) -> Result<Vec<Result<Value, SqsError>>, SqsError> {
+    check_unambiguous(call, queue).await?;
     let mut messages: Vec<NewMessage> = Vec::new();
     let mut results: Vec<Result<Value, SqsError>> = Vec::new();
     for entry in entries {

@@ -82,11 +82,26 @@ fn a_bad_request_gets_the_error_of_sqs_and_stores_nothing() {
 fn a_topic_with_a_dot_is_not_taken_for_a_subscription() {
     let bridge = Harness::new();
     assert_eq!(bridge.request("POST", "/api/v1/queue/topics/shop.orders/messages", &[], b"x").status, 201);
-    for action in ["GetQueueUrl", "CreateQueue"] {
-        assert_eq!(outcome(&bridge, action, json!({ "QueueName": "shop.orders" })), "InvalidParameterValue");
+    for action in ["GetQueueUrl", "CreateQueue", "SendMessage", "ReceiveMessage"] {
+        let parameters = json!({ "QueueName": "shop.orders", "QueueUrl": "shop.orders", "MessageBody": "y" });
+        assert_eq!(outcome(&bridge, action, parameters), "InvalidParameterValue", "{action}");
     }
     let received = request(&bridge, "ReceiveMessage", &[], br#"{"QueueUrl": "shop.orders.default"}"#);
     assert_eq!(received.json().unwrap()["Messages"][0]["Body"], "x");
+}
+
+#[test]
+fn a_consumer_gets_the_attributes_that_its_patterns_name() {
+    let bridge = Harness::new();
+    let text = json!({ "DataType": "String", "StringValue": "x" });
+    for (pattern, wanted) in [("shop.*", &["shop.a"][..]), ("shopping", &["shopping"]), (".*", &["shop.a", "shopping"])]
+    {
+        let sent = json!({ "MessageBody": "x", "MessageAttributes": { "shop.a": text, "shopping": text } });
+        assert_eq!(outcome(&bridge, "SendMessage", sent), "ok");
+        let parameters = json!({ "QueueUrl": "orders", "MessageAttributeNames": [pattern] });
+        let received = request(&bridge, "ReceiveMessage", &[], parameters.to_string().as_bytes()).json().unwrap();
+        assert_eq!(Vec::from_iter(received["Messages"][0]["MessageAttributes"].as_object().unwrap().keys()), wanted);
+    }
 }
 
 #[test]
