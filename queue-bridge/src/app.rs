@@ -62,9 +62,7 @@ impl Service<Request<Body>> for HttpApp {
             let status = pages.status(request.uri().path()).await;
             let response = match status {
                 Some(page) => page,
-                None if sqs::is_request(request.method(), request.uri().path()) => {
-                    Box::pin(sqs::respond(&pages.api, request)).await
-                }
+                None if sqs::is_request(&request) => Box::pin(sqs::respond(&pages.api, request)).await,
                 None => pages.api.respond(request).await,
             };
             pages.metrics.note(response.status(), response.headers(), begun.elapsed());

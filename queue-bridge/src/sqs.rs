@@ -30,9 +30,10 @@ use service::{Body, Refusal, ResponseBody, refuse_in_json};
 /// The header with the action, as in `AmazonSQS.SendMessage`.
 const TARGET_HEADER: &str = "x-amz-target";
 
-/// Whether a request is one of SQS. The queue is named in its body.
-pub(crate) fn is_request(method: &Method, path: &str) -> bool {
-    method == Method::POST && path == "/"
+/// Whether a request is one of SQS. The queue is named in its body. Older SDKs name no action in a header, but sign with a date.
+pub(crate) fn is_request(request: &Request<Body>) -> bool {
+    let is_of_aws = || [TARGET_HEADER, "x-amz-date"].iter().any(|name| request.headers().contains_key(*name));
+    request.method() == Method::POST && request.uri().path() == "/" && is_of_aws()
 }
 
 /// Handles one request; never fails, since every failure has a response.

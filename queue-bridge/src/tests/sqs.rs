@@ -74,7 +74,7 @@ fn a_bad_request_gets_the_error_of_sqs_and_stores_nothing() {
         assert_eq!(outcome(&bridge, action, parameters), wanted, "case {number}: {action}");
     }
     assert_eq!(bridge.request("GET", "/api/v1/queue/topics", &[], &[]).json().unwrap(), json!({ "topics": [] }));
-    let form = bridge.request("POST", "/", &[], b"Action=ListQueues");
+    let form = bridge.request("POST", "/", &[("x-amz-date", "20270110T000000Z")], b"Action=ListQueues");
     assert!(form.status == 400 && form.text().contains("JSON protocol"), "{}", form.text());
 }
 
