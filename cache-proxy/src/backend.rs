@@ -22,6 +22,7 @@ pub(crate) mod upstream;
 use crate::config::CacheProxyConfig;
 use crate::config::backend_url::BackendUrl;
 use crate::limits::BACKEND_CONNECT_TIMEOUT;
+use crate::rules::NOTIFICATIONS;
 use crate::stream::Stream;
 use breaker::Breaker;
 pub(crate) use calls::{Call, CallError, Replies};
@@ -31,10 +32,8 @@ use error::BackendError;
 use near_cache::NearCache;
 use parking_lot::Mutex;
 use reads::Reads;
-use redis::{RedisConnectionInfo, Value};
 use resp::ReplyScanner;
 use retries::RetryBudget;
-use service::Secret;
 use service::tls::{ClientTlsFiles, TlsError, client_config};
 use std::fmt::{self, Display};
 use std::io;
@@ -88,6 +87,12 @@ struct SetupRequest {
     is_from_client: bool,
 }
 
+impl SetupRequest {
+    fn internal(bytes: Vec<u8>) -> SetupRequest {
+        SetupRequest { bytes, is_from_client: false }
+    }
+}
+
 impl fmt::Debug for Node {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "Node({:?})", self.address)
@@ -98,7 +103,7 @@ impl fmt::Debug for Node {
 pub(crate) struct Backend {
     pub(crate) url: BackendUrl,
     /// Empty if the primary has a fixed address.
-    sentinels: Vec<String>,
+    sentinels: Vec<BackendUrl>,
     /// The address that the Sentinels last gave.
     primary: Mutex<Option<String>>,
     failovers: AtomicU64,
@@ -134,8 +139,11 @@ impl Backend {
         near: Option<Arc<NearCache>>,
     ) -> Result<Backend, TlsError> {
         let files = ClientTlsFiles { ca: config.backend.ca_file.clone(), identity: None };
-        let tls = url.is_encrypted.then(|| client_config(&files)).transpose()?;
-        let sentinels = config.backend.sentinels.clone();
+        // Invalid entries were already refused when the configuration was checked.
+        let sentinels: Vec<BackendUrl> =
+            config.backend.sentinels.iter().filter_map(|text| url.sentinel(text).ok()).collect();
+        let uses_tls = sentinels.iter().chain([&url]).any(|url| url.is_encrypted);
+        let tls = uses_tls.then(|| client_config(&files)).transpose()?;
         let timeout = config.backend.timeout.0;
         let topology = if sentinels.is_empty() { Topology::Unknown } else { Topology::One(Arc::default()) };
         Ok(Backend {
@@ -205,8 +213,8 @@ impl Backend {
         let opening = async {
             let (mut stream, failovers) = self.reach(node.address.as_deref()).await?;
             let last_reply = handshake(&mut stream, &self.handshake_requests(settings)).await?;
-            if self.may_fail_over() && !is_primary_role(&last_reply) {
-                return Err(if last_reply.starts_with(b"-BUSY") { BackendError::Busy } else { BackendError::Replica });
+            if self.may_fail_over() {
+                verify_primary(&mut stream, last_reply).await?;
             }
             Ok((stream, failovers))
         };
@@ -219,8 +227,8 @@ impl Backend {
         let topology = self.topology.borrow().clone();
         // A busy server refuses SELECT.
         let hello = hello.map(|version| encode([b"HELLO".as_slice(), version]));
-        let requests = [self.login_request(), hello, Some(encode(words.iter().copied()))].into_iter().flatten();
-        let requests: Vec<_> = requests.map(|bytes| SetupRequest { bytes, is_from_client: false }).collect();
+        let own = hello.into_iter().chain([encode(words.iter().copied())]).map(SetupRequest::internal);
+        let requests: Vec<SetupRequest> = login_request(&self.url).into_iter().chain(own).collect();
         let mut best = format!("-UNAVAILABLE {}\r\n", not_carried_out("its address is not known")).into_bytes();
         for node in topology.nodes() {
             let call = async { handshake(&mut self.reach(node.address.as_deref()).await?.0, &requests).await };
@@ -232,6 +240,14 @@ impl Backend {
             }
         }
         best
+    }
+
+    /// Turns kinds of keyspace notifications on at all nodes, and leaves those on that other clients need. Returns the reply.
+    pub(crate) async fn add_notifications(&self, letters: &[u8]) -> Vec<u8> {
+        let reply = self.call_urgently(&[b"CONFIG", b"GET", NOTIFICATIONS], None).await;
+        let known = redis::parse_redis_value(&reply).ok().and_then(|value| redis::from_redis_value(value).ok());
+        let Some((_, known)): Option<(String, String)> = known else { return reply };
+        self.call_urgently(&[b"CONFIG", b"SET", NOTIFICATIONS, &[known.as_bytes(), letters].concat()], None).await
     }
 
     /// Connects unless the node's circuit breaker is open, and reports the result to the breaker.
@@ -271,64 +287,58 @@ impl Backend {
     /// Opens a client and checks the node's health. A hung server still accepts connections, so only a reply counts; and
     /// Sentinels may still name a primary that has become a replica.
     async fn healthy_client(&self, node: &Node) -> Result<(RedisClient, u64), BackendError> {
-        let (stream, failovers) = self.reach(node.address.as_deref()).await?;
-        let mut client = RedisClient::open(stream, &self.login()).await?;
-        match client.query(redis::cmd(if self.may_fail_over() { "ROLE" } else { "PING" })).await? {
-            Value::ServerError(error) if error.code() == "BUSY" => Err(BackendError::Busy),
-            Value::Array(role) if role.first() == Some(&Value::BulkString(b"master".to_vec())) => {
-                Ok((client, failovers))
-            }
-            _ if self.may_fail_over() => Err(BackendError::Replica),
-            // A user that may not send PING is logged in all the same.
-            _ => Ok((client, failovers)),
+        let (mut stream, failovers) = self.reach(node.address.as_deref()).await?;
+        let last_reply = handshake(&mut stream, &self.handshake_requests(&ConnectionSettings::default())).await?;
+        if last_reply.starts_with(b"-BUSY") {
+            return Err(BackendError::Busy);
         }
+        if self.may_fail_over() {
+            verify_primary(&mut stream, last_reply).await?;
+        }
+        Ok((RedisClient::open(stream).await?, failovers))
+    }
+
+    /// Opens a client that is logged in, without a check of the node's health.
+    async fn client(&self, address: Option<&str>) -> Result<RedisClient, BackendError> {
+        let (mut stream, _) = self.reach(address).await?;
+        if let Some(login) = login_request(&self.url) {
+            let reply = handshake(&mut stream, &[login]).await?;
+            if reply.starts_with(b"-") {
+                return Err(BackendError::Login(error_words(&reply)));
+            }
+        }
+        RedisClient::open(stream).await
     }
 
     /// Opens a stream to a node, or to the primary. Also returns the current [`Backend::failovers`].
     async fn reach(&self, address: Option<&str>) -> Result<(Stream, u64), BackendError> {
         let (address, failovers) = match address {
-            None if self.may_fail_over() => self.find_primary().await.ok_or(BackendError::NoPrimary)?,
+            None if self.may_fail_over() => self.find_primary().await?,
             address => (address.unwrap_or(&self.url.address).to_owned(), self.failovers()),
         };
-        Ok((Stream::connect(&address, self.tls.as_ref()).await?, failovers))
+        let tls = if self.url.is_encrypted { self.tls.as_ref() } else { None };
+        Ok((Stream::connect(&address, tls).await?, failovers))
     }
 
     /// Queries the Sentinels for the primary, and notes a change. Also returns the current [`Backend::failovers`].
-    async fn find_primary(&self) -> Option<(String, u64)> {
-        let address = sentinels::primary(&self.sentinels, &self.url.host).await?;
+    async fn find_primary(&self) -> Result<(String, u64), BackendError> {
+        let address = sentinels::primary(&self.sentinels, self.tls.as_ref(), &self.url.host).await?;
         let mut primary = self.primary.lock();
         if primary.replace(address.clone()).is_some_and(|old| old != address) {
             self.note_failover();
         }
-        Some((address, self.failovers()))
-    }
-
-    fn login(&self) -> RedisConnectionInfo {
-        let database = i64::try_from(self.url.database).unwrap_or(i64::MAX);
-        let login = RedisConnectionInfo::default().set_skip_set_lib_name().set_db(database);
-        match (self.url.user.as_str(), self.url.password.as_ref().map(Secret::expose)) {
-            (_, None) => login,
-            ("", Some(password)) => login.set_password(password),
-            // `redis://secret@host` has the password in the place of the user.
-            (user, Some(password)) if password.is_empty() => login.set_password(user),
-            (user, Some(password)) => login.set_username(user).set_password(password),
-        }
-    }
-
-    fn login_request(&self) -> Option<Vec<u8>> {
-        let words = [b"AUTH".as_slice(), self.url.user.as_bytes(), self.url.password.as_ref()?.expose().as_bytes()];
-        Some(encode(words.into_iter().filter(|word| !word.is_empty()).collect::<Vec<_>>()))
+        Ok((address, self.failovers()))
     }
 
     /// Lists the requests that set up a relayed connection. The last one is the health check.
     fn handshake_requests(&self, settings: &ConnectionSettings) -> Vec<SetupRequest> {
         let default_database = (self.url.database != 0).then(|| self.url.database.to_string().into_bytes());
-        let internal = |bytes| SetupRequest { bytes, is_from_client: false };
+        let internal = SetupRequest::internal;
         let chosen = |bytes| SetupRequest { bytes, is_from_client: true };
         let select = |database: &[u8]| encode([b"SELECT".as_slice(), database]);
         let default_database = default_database.as_deref().map(select).map(internal);
         let requests = [
-            self.login_request().map(internal),
+            login_request(&self.url),
             settings.hello.as_deref().map(|version| chosen(encode([b"HELLO".as_slice(), version]))),
             settings.database.as_deref().map(select).map(chosen).or(default_database),
             settings.name.as_deref().map(|name| chosen(encode([b"CLIENT".as_slice(), b"SETNAME", name]))),
@@ -343,6 +353,31 @@ impl Backend {
     }
 }
 
+/// `redis://secret@host` has the password in the place of the user.
+fn login_request(url: &BackendUrl) -> Option<SetupRequest> {
+    let words = [b"AUTH".as_slice(), url.user.as_bytes(), url.password.as_ref()?.expose().as_bytes()];
+    Some(SetupRequest::internal(encode(words.into_iter().filter(|word| !word.is_empty()).collect::<Vec<_>>())))
+}
+
+/// Fails unless the reply to `ROLE` is that of a primary. A user who may not send it learns the role from `HELLO`.
+async fn verify_primary(stream: &mut Stream, mut reply: Vec<u8>) -> Result<(), BackendError> {
+    if reply.starts_with(b"-") && !reply.starts_with(b"-BUSY") {
+        reply = handshake(stream, &[SetupRequest::internal(encode([b"HELLO".as_slice()]))]).await?;
+    }
+    match reply.as_slice() {
+        reply if reply.starts_with(b"-BUSY") => Err(BackendError::Busy),
+        [b'-', ..] => Err(BackendError::UnknownRole(error_words(&reply))),
+        reply if is_primary_role(reply) => Ok(()),
+        _ => Err(BackendError::Replica),
+    }
+}
+
+/// The text of an error reply. The error for an unknown command goes on with its arguments, which may be a password.
+fn error_words(reply: &[u8]) -> String {
+    let text = String::from_utf8_lossy(reply.trim_ascii_end());
+    text.trim_start_matches('-').split(", with args").next().unwrap_or_default().to_owned()
+}
+
 /// Explains a request that was never sent.
 pub(crate) fn not_carried_out(reason: impl Display) -> Wording {
     wording::bridge::backend_unavailable(reason)
@@ -353,7 +388,7 @@ pub(crate) fn outcome_unknown(event: &str) -> String {
     format!("the cache backend {event}; the command may or may not have been executed")
 }
 
-/// Tells whether a raw reply to `ROLE` is that of a primary.
+/// Tells whether a raw reply to `ROLE` or `HELLO` is that of a primary.
 pub(crate) fn is_primary_role(reply: &[u8]) -> bool {
     reply.windows(8).any(|part| part == b"\r\nmaster")
 }
@@ -391,7 +426,7 @@ async fn handshake(stream: &mut Stream, requests: &[SetupRequest]) -> Result<Vec
         if scanned_bytes == input.len() && stream.read_buf(&mut input).await? == 0 {
             return Err(BackendError::Unreachable(io::ErrorKind::UnexpectedEof.into()));
         }
-        let scanned = scanner.scan(&input[scanned_bytes..]).map_err(|_| BackendError::Login)?;
+        let scanned = scanner.scan(&input[scanned_bytes..]).map_err(|_| BackendError::Protocol)?;
         scanned_bytes += scanned.length;
         if !scanned.is_complete {
             continue;
@@ -404,7 +439,7 @@ async fn handshake(stream: &mut Stream, requests: &[SetupRequest]) -> Result<Vec
             [b'-', error @ ..] if is_from_client => {
                 return Err(BackendError::Setting(String::from_utf8_lossy(error.trim_ascii_end()).into_owned()));
             }
-            [b'-', ..] => return Err(BackendError::Login),
+            reply @ [b'-', ..] => return Err(BackendError::Login(error_words(reply))),
             _ => {}
         }
     }

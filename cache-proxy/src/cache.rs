@@ -8,7 +8,7 @@ use crate::config::backend_url::BackendUrl;
 use crate::config::{CacheProxyConfig, NamespaceConfig, WhenFull};
 use crate::durable::{Durable, SyncingEntry};
 use crate::error::CacheProxyError;
-use crate::rules::{Services, services};
+use crate::rules::Services;
 use crate::telemetry::CommandTelemetry;
 use crate::tenants::clients::Clients;
 use crate::tenants::durable_keys::DurableKeys;
@@ -87,7 +87,7 @@ impl Cache {
         let server =
             backend.as_ref().map_or_else(|| config.resp.listen.to_string(), |backend| backend.url.address.clone());
         Ok(Arc::new(Cache {
-            services: services(config, &context.registry),
+            services: Services::new(config, &context.registry),
             tenants,
             anonymous_budget,
             process_budget: context.budget.clone(),

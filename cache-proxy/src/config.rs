@@ -57,10 +57,15 @@ pub struct CacheProxyConfig {
 pub struct BackendConfig {
     /// PEM file with the CA certificates to trust for rediss://. Defaults to the system's.
     pub ca_file: Option<PathBuf>,
-    /// Redis Sentinel addresses, as host:port. When set, the host in `url` is the name of the monitored primary.
+    /// Redis Sentinels. When set, the host in `url` is the name of the monitored primary. A Sentinel given as host:port uses
+    /// TLS and the login as `url` does; give it a URL of its own if it differs.
     #[schemars(length(max = 16))]
     pub sentinels: Vec<String>,
-    /// The server's URL: redis://[user[:password]@]host[:port][/database], or rediss:// for TLS
+    /// Serve other tenants than `default` too, each with the key prefix `@TENANT:`. An unrestricted service of the tenant
+    /// `default` can read their keys.
+    pub tenant_prefixes: bool,
+    /// The server's URL: redis://[user[:password]@]host[:port][/database], or rediss:// for TLS. Percent-encode special
+    /// characters in the password.
     pub url: Option<String>,
     /// Timeout for a reply from the backend. Blocking commands use their own timeout.
     pub timeout: ConfigDuration,
@@ -71,6 +76,7 @@ impl Default for BackendConfig {
         BackendConfig {
             ca_file: None,
             sentinels: Vec::new(),
+            tenant_prefixes: false,
             url: None,
             timeout: ConfigDuration(Duration::from_secs(5)),
         }
@@ -141,7 +147,7 @@ pub struct NamespaceConfig {
 }
 
 /// Access rules and limits for one service.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ServiceConfig {
     /// The service's token name, or its certificate subject as listed in security.client_certificates.
@@ -156,6 +162,10 @@ pub struct ServiceConfig {
     /// Allowed commands, by name or by category (`read`, `write`). An empty list allows all.
     #[serde(default)]
     pub commands: Vec<String>,
+    /// The SHA-1 hashes of the Lua scripts that it may run on a backend, although it is restricted. Their declared keys are checked
+    /// and get the prefix.
+    #[serde(default)]
+    pub scripts: Vec<String>,
     /// Maximum commands per second, across all of the service's connections.
     #[serde(default)]
     pub commands_per_second: Option<u32>,
@@ -228,7 +238,8 @@ impl CacheProxyConfig {
         if let Some(Err(error)) = self.backend.url.as_deref().map(BackendUrl::parse) {
             check.refuse(&["cache.backend.url"], error, "redis://[user[:password]@]host[:port][/database]");
         }
-        let is_encrypted = self.backend.url.as_ref().is_some_and(|url| url.starts_with("rediss://"));
+        let is_encrypted =
+            self.backend.url.iter().chain(&self.backend.sentinels).any(|url| url.starts_with("rediss://"));
         if self.backend.ca_file.is_some() && !is_encrypted {
             check.refuse(
                 &["cache.backend.ca_file"],
@@ -236,9 +247,11 @@ impl CacheProxyConfig {
                 "together with a rediss:// URL",
             );
         }
+        let url = self.backend.url.as_deref().and_then(|url| BackendUrl::parse(url).ok());
         for (index, sentinel) in self.backend.sentinels.iter().enumerate() {
-            if sentinel.parse::<ListenAddress>().is_err() {
-                check.refuse(&[&format!("cache.backend.sentinels[{index}]")], "invalid address", "host:port");
+            if let Some(Err(error)) = url.as_ref().map(|url| url.sentinel(sentinel)) {
+                let allowed = "host:port, or redis://[user:password@]host:port";
+                check.refuse(&[&format!("cache.backend.sentinels[{index}]")], error, allowed);
             }
         }
         if !self.backend.sentinels.is_empty() && self.backend.url.is_none() {
@@ -305,6 +318,14 @@ impl CacheProxyConfig {
                     "keys",
                     "this is not a valid key prefix".to_owned(),
                     "a key prefix without a star, such as shop:",
+                );
+            }
+            let is_hash = |text: &&String| text.len() == 40 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+            if let Some(text) = service.scripts.iter().find(|text| !is_hash(text)) {
+                refuse(
+                    "scripts",
+                    format!("{text:?} is not the hash of a script"),
+                    "40 hex digits, as the log shows them",
                 );
             }
             if let Some(prefix) = service.prefix.as_ref().filter(|prefix| !is_valid_prefix(prefix)) {

@@ -40,9 +40,9 @@ impl Identity {
     /// # Errors
     /// The service is at its limit of connections.
     pub(crate) fn enter(&mut self, cache: &Cache, client: &Client, caller: Caller) -> Result<(), &'static str> {
-        let rules = cache.services.get(&*caller.name).cloned();
+        let rules = cache.services.for_caller(&caller);
         let is_same =
-            |connected: &Arc<ConnectionPermit>| rules.as_ref().is_some_and(|rules| Arc::ptr_eq(rules, &connected.0));
+            |connected: &Arc<ConnectionPermit>| rules.as_ref().is_some_and(|rules| rules.name == connected.0.name);
         let mut info = client.info();
         if !info.connected.as_ref().is_some_and(is_same) {
             info.connected = match &rules {
@@ -72,6 +72,11 @@ impl Identity {
     /// Like [`Identity::admit`] for a client that has logged in, without counting the request.
     pub(crate) fn permit(&self, command: Command, request: &Request<'_>) -> Result<(), String> {
         self.rules.as_ref().map_or(Ok(()), |rules| rules.permit(Some(command), request))
+    }
+
+    /// Tells whether a `CONFIG` request may only add kinds of keyspace notifications.
+    pub(crate) fn only_adds_notifications(&self, request: &Request<'_>) -> bool {
+        self.rules.as_ref().is_some_and(|rules| rules.only_adds_notifications(request))
     }
 
     pub(crate) fn prefix(&self) -> Option<&Arc<Prefix>> {

@@ -28,6 +28,7 @@ mod limits;
 mod listener;
 mod maintenance;
 mod metrics;
+mod preflight;
 mod relay;
 mod request_reader;
 mod rules;
@@ -41,6 +42,7 @@ pub use error::CacheProxyError;
 pub use http_api::document as openapi_document;
 pub use lifecycle::{Addresses, CacheProxy, PreparedProxy};
 pub use metrics::Metric;
+pub use preflight::preflight;
 pub use saved_keys::SAVED_KEYS_FILE;
 /// Copies the write-ahead log of this service while it runs, for a backup.
 pub use wal::copy as copy_wal;

@@ -20,7 +20,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Its directory in the data directory of the process, with a lock of its own.
-const FOLDER: &str = "cache";
+pub(crate) const FOLDER: &str = "cache";
 
 /// Where it listens.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

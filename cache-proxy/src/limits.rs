@@ -206,3 +206,6 @@ pub(crate) const LISTED_KEYS_ENOUGH: usize = 200;
 pub(crate) const SLOW_COMMANDS_LISTED_MAX: usize = 50;
 /// How long a stop waits for the cache to be saved. It is meant for a disk that hangs; a supervisor usually kills sooner.
 pub(crate) const SAVE_TIMEOUT: Duration = Duration::from_secs(300);
+
+/// Different refusals of one service that are logged as new. Further ones are logged as repetitions.
+pub(crate) const REFUSALS_REMEMBERED_MAX: usize = 64;

@@ -200,7 +200,11 @@ impl Relay {
                 }
                 Next::CallUrgently(request) => {
                     let words: Vec<&[u8]> = request.borrow().from(0).collect();
-                    let reply = self.backend.call_urgently(&words, self.state.settings.hello.as_deref()).await;
+                    let reply = if self.state.identity.only_adds_notifications(&request.borrow()) {
+                        self.backend.add_notifications(words[3]).await
+                    } else {
+                        self.backend.call_urgently(&words, self.state.settings.hello.as_deref()).await
+                    };
                     self.respond(&reply, Instant::now());
                 }
             }

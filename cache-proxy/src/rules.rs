@@ -6,7 +6,7 @@
 //! Always true of a service that is restricted to some keys, or has a prefix:
 //! - a request is admitted only if all keys that it reads or writes are known and have an allowed prefix;
 //! - commands that access all keys are refused, unless `commands` names them;
-//! - in the embedded cache the same holds for each command of a script.
+//! - in the embedded cache the same holds for each command of a script. On a backend, it runs only the scripts that `scripts` lists.
 //!
 //! Start at [`Rules::admit`].
 
@@ -14,19 +14,24 @@ pub(crate) mod prefix;
 
 use crate::command::{Outcome, is_for_scripts};
 use crate::config::{CacheProxyConfig, ServiceConfig};
+use crate::limits::REFUSALS_REMEMBERED_MAX;
 use crate::metrics;
-use basics::{Allowance, TokenBucket};
+use basics::{Allowance, TenantName, TokenBucket};
+use cache_scripts::digest;
 use parking_lot::Mutex;
 use prefix::Prefix;
 use resp::{Command, Group, Request};
-use service::Registry;
 use service::metrics::Histogram;
+use service::{Caller, Registry};
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU64;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 use tokio::time::Instant;
+
+/// The one setting that a restricted service may read and extend. Spring Session does not start otherwise.
+pub(crate) const NOTIFICATIONS: &[u8] = b"notify-keyspace-events";
 
 /// A token bucket that refills at the allowed commands per second, and holds one second's worth.
 #[derive(Debug)]
@@ -54,8 +59,8 @@ impl Quota {
     }
 }
 
-/// The rules of one service.
-#[derive(Debug)]
+/// The rules of one service. Clones share its limits and counts.
+#[derive(Debug, Clone)]
 pub(crate) struct Rules {
     pub(crate) name: String,
     /// Allowed key prefixes; empty allows all.
@@ -66,33 +71,63 @@ pub(crate) struct Rules {
     commands: BTreeSet<String>,
     /// Scripts run in the embedded cache, which applies these rules to each of their commands.
     checks_scripts: bool,
-    quota: Option<Quota>,
+    /// The prefix separates tenants, which not even a command that is allowed by name may cross.
+    is_of_tenant: bool,
+    /// The refusals that have been logged as new.
+    logged: Arc<Mutex<BTreeSet<String>>>,
+    /// The hashes of the scripts that it may run on a backend.
+    scripts: BTreeSet<String>,
+    quota: Option<Arc<Quota>>,
     connections_max: usize,
-    connections: AtomicUsize,
+    connections: Arc<AtomicUsize>,
     /// How long a reply of the backend may take.
     pub(crate) timeout: Option<Duration>,
-    pub(crate) admitted: AtomicU64,
-    pub(crate) refused: AtomicU64,
+    pub(crate) admitted: Arc<AtomicU64>,
+    pub(crate) refused: Arc<AtomicU64>,
     /// The outcomes of its commands, in the order of [`Outcome::COUNTED`].
-    pub(crate) outcomes: [AtomicU64; Outcome::COUNTED.len()],
+    pub(crate) outcomes: Arc<[AtomicU64; Outcome::COUNTED.len()]>,
     /// How long they took.
     pub(crate) seconds: Option<Histogram>,
 }
 
-/// The rules of all services, by their names.
-pub(crate) type Services = BTreeMap<String, Arc<Rules>>;
+/// The rules of all services.
+pub(crate) struct Services {
+    pub(crate) by_name: BTreeMap<String, Arc<Rules>>,
+    has_backend: bool,
+    has_tenant_prefixes: bool,
+}
 
-/// Reads them from the configuration.
-pub(crate) fn services(cache: &CacheProxyConfig, registry: &Registry) -> Services {
-    let checks_scripts = cache.backend.url.is_none();
-    cache
-        .services
-        .iter()
-        .map(|config| {
+impl Services {
+    pub(crate) fn new(cache: &CacheProxyConfig, registry: &Registry) -> Services {
+        let has_backend = cache.backend.url.is_some();
+        let mut by_name = BTreeMap::new();
+        for config in &cache.services {
             let seconds = Some(metrics::service_seconds(registry, &config.name));
-            (config.name.clone(), Arc::new(Rules { seconds, checks_scripts, ..Rules::new(config) }))
-        })
-        .collect()
+            by_name.insert(
+                config.name.clone(),
+                Arc::new(Rules { seconds, checks_scripts: !has_backend, ..Rules::new(config) }),
+            );
+        }
+        Services { by_name, has_backend, has_tenant_prefixes: cache.backend.tenant_prefixes }
+    }
+
+    /// Tells whether a tenant has keys at the backend.
+    pub(crate) fn serves(&self, tenant: &TenantName) -> bool {
+        self.has_tenant_prefixes || *tenant == TenantName::default_tenant()
+    }
+
+    /// The rules of a caller; `None` if it is unrestricted. At a backend, its tenant comes before its prefix.
+    pub(crate) fn for_caller(&self, caller: &Caller) -> Option<Arc<Rules>> {
+        let own = self.by_name.get(&*caller.name);
+        if !self.has_backend || !self.has_tenant_prefixes || caller.tenant == TenantName::default_tenant() {
+            return own.cloned();
+        }
+        let unlisted = || Rules::new(&ServiceConfig { name: caller.name.to_string(), ..ServiceConfig::default() });
+        let mut rules = own.map_or_else(unlisted, |own| Rules::clone(own));
+        rules.is_of_tenant = true;
+        rules.prefix = Some(Arc::new(Prefix::for_tenant(&caller.tenant, rules.prefix.as_deref())));
+        Some(Arc::new(rules))
+    }
 }
 
 impl Rules {
@@ -103,15 +138,18 @@ impl Rules {
             prefix: config.prefix.as_deref().map(|prefix| Arc::new(Prefix::new(prefix))),
             commands: config.commands.iter().map(|name| name.to_ascii_lowercase()).collect(),
             checks_scripts: false,
-            quota: config.commands_per_second.map(Quota::new),
+            is_of_tenant: false,
+            logged: Arc::default(),
+            scripts: config.scripts.iter().map(|hash| hash.to_ascii_lowercase()).collect(),
+            quota: config.commands_per_second.map(Quota::new).map(Arc::new),
             connections_max: config
                 .connections
                 .map_or(usize::MAX, |count| usize::try_from(count).unwrap_or(usize::MAX)),
-            connections: AtomicUsize::new(0),
+            connections: Arc::default(),
             timeout: config.timeout.map(|timeout| timeout.0),
-            admitted: AtomicU64::new(0),
-            refused: AtomicU64::new(0),
-            outcomes: Default::default(),
+            admitted: Arc::default(),
+            refused: Arc::default(),
+            outcomes: Arc::default(),
             seconds: None,
         }
     }
@@ -128,10 +166,28 @@ impl Rules {
     /// # Errors
     /// The refusal, as Redis clients know it.
     pub(crate) fn admit(&self, command: Option<Command>, request: &Request<'_>, now: Instant) -> Result<(), String> {
-        let admitted = self.permit(command, request).and_then(|()| self.take_quota(command, request, now));
+        let permitted = self.permit(command, request);
+        if let Err(refusal) = &permitted {
+            self.log(refusal);
+        }
+        let admitted = permitted.and_then(|()| self.take_quota(command, request, now));
         let count = if admitted.is_ok() { &self.admitted } else { &self.refused };
         count.fetch_add(1, Ordering::Relaxed);
         admitted
+    }
+
+    /// Logs a refusal, since some clients swallow the error: Spring's rate limiter then admits every request.
+    fn log(&self, refusal: &str) {
+        let is_new = {
+            let mut logged = self.logged.lock();
+            logged.len() < REFUSALS_REMEMBERED_MAX && logged.insert(refusal.to_owned())
+        };
+        // Each of these lines has its own rate limit, so a frequent refusal does not hide the hash of another script.
+        if is_new {
+            tracing::warn!(service = self.name, refusal, "the cache refused a command");
+        } else {
+            tracing::warn!(service = self.name, refusal, "the cache refused a command again");
+        }
     }
 
     /// Checks a request against all rules but the rate limit.
@@ -141,6 +197,14 @@ impl Rules {
         }
         let name = String::from_utf8_lossy(request.arg(0)).to_ascii_lowercase();
         let is_named = self.commands.contains(&name);
+        let may_reach_any_key = is_named && !self.is_of_tenant;
+        if !self.checks_scripts
+            && !may_reach_any_key
+            && let Some(command) = command.filter(|command| is_for_scripts(*command))
+            && (self.is_kept_to_some_keys() || !(self.commands.is_empty() || self.allows_kind(command)))
+        {
+            return self.permit_script(command, request);
+        }
         if !self.commands.is_empty() && !is_named && !command.is_some_and(|command| self.allows_kind(command)) {
             return Err(format!("NOPERM this user has no permissions to run the '{name}' command"));
         }
@@ -149,26 +213,57 @@ impl Rules {
         }
         if self.is_kept_to_some_keys() {
             match self.reach(command, request) {
-                Reach::These(keys) if keys.iter().all(|key| self.may_touch(key)) => {}
-                Reach::These(_) => {
-                    return Err(format!(
-                        "NOPERM this user has no permissions to access one of the keys used as arguments; service `{}` may \
-                         use keys that begin with {}",
-                        self.name,
-                        self.beginnings()
-                    ));
-                }
-                Reach::Unknown if is_named => {}
-                Reach::Unknown => {
-                    return Err(format!(
-                        "NOPERM this user has no permissions to run the '{name}' command: it can reach any key, \
-                         and service `{}` is restricted to some (cache.services)",
-                        self.name
-                    ));
-                }
+                Reach::These(keys) => self.permit_keys(keys.iter().map(Vec::as_slice))?,
+                Reach::Unknown if may_reach_any_key => {}
+                Reach::Unknown => return Err(self.reaches_any_key(&name)),
             }
         }
         Ok(())
+    }
+
+    fn permit_keys<'k>(&self, mut keys: impl Iterator<Item = &'k [u8]>) -> Result<(), String> {
+        if keys.all(|key| self.may_touch(key)) {
+            return Ok(());
+        }
+        Err(format!(
+            "NOPERM this user has no permissions to access one of the keys used as arguments; service `{}` may use keys that \
+             begin with {}",
+            self.name,
+            self.beginnings()
+        ))
+    }
+
+    /// Checks a command for scripts that goes to a backend, where no rule can follow the script.
+    fn permit_script(&self, command: Command, request: &Request<'_>) -> Result<(), String> {
+        let hash = match command {
+            Command::Script if request.is_word(1, "exists") => return Ok(()),
+            Command::Script if request.is_word(1, "load") => digest(request.arg(2)).to_vec(),
+            Command::Script => return Err(self.reaches_any_key("script")),
+            Command::Eval | Command::EvalRo => digest(request.arg(1)).to_vec(),
+            _ => request.arg(1).iter().take(64).map(u8::to_ascii_lowercase).collect(),
+        };
+        let hash = hash.escape_ascii().to_string();
+        if !self.scripts.contains(&hash) {
+            return Err(format!(
+                "NOPERM the script {hash} can reach any key of the backend, and service `{}` is restricted; if you trust the \
+                 script, add that hash to the service's `scripts` (cache.services)",
+                self.name
+            ));
+        }
+        self.permit_keys(command.keys(request).into_iter().map(|index| request.arg(index)))
+    }
+
+    fn reaches_any_key(&self, name: &str) -> String {
+        format!(
+            "NOPERM this user has no permissions to run the '{name}' command: it can reach any key, and service `{}` is \
+             restricted to some (cache.services)",
+            self.name
+        )
+    }
+
+    /// Tells whether a request may only add kinds of keyspace notifications, because other services may need the rest.
+    pub(crate) fn only_adds_notifications(&self, request: &Request<'_>) -> bool {
+        self.is_kept_to_some_keys() && request.is_word(1, "set") && is_for_notifications(request)
     }
 
     fn take_quota(&self, command: Option<Command>, request: &Request<'_>, now: Instant) -> Result<(), String> {
@@ -310,6 +405,7 @@ fn reach(command: Option<Command>, request: &Request<'_>) -> Reach {
             | b"maint_notifications" => Reach::These(Vec::new()),
             _ => Reach::Unknown,
         },
+        Command::Config if is_for_notifications(request) => Reach::These(Vec::new()),
         Command::Role | Command::Lastsave | Command::Wait => Reach::These(Vec::new()),
         Command::Sort | Command::SortRo
             if !option_values(request, "by").is_empty() || !option_values(request, "get").is_empty() =>
@@ -322,6 +418,13 @@ fn reach(command: Option<Command>, request: &Request<'_>) -> Reach {
             positions => Reach::These(positions.into_iter().map(|index| request.arg(index).to_vec()).collect()),
         },
     }
+}
+
+/// Whether a `CONFIG` request reads or sets [`NOTIFICATIONS`], and nothing else.
+fn is_for_notifications(request: &Request<'_>) -> bool {
+    let has_form =
+        (request.is_word(1, "get") && request.len() == 3) || (request.is_word(1, "set") && request.len() == 4);
+    has_form && request.arg(2).eq_ignore_ascii_case(NOTIFICATIONS)
 }
 
 /// Returns the argument after each occurrence of a keyword.

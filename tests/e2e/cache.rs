@@ -1,7 +1,7 @@
 //! The cache-proxy as services meet it: clients of Redis in their languages with default settings, and plain HTTP.
 
 mod at_limits;
-mod backend;
+pub(crate) mod backend;
 mod cluster;
 mod encrypted;
 mod failover;
@@ -16,6 +16,7 @@ mod observed;
 mod prefix;
 mod process;
 mod relay;
+mod restricted_backend;
 mod saving;
 mod scripts;
 mod services;

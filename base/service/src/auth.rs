@@ -111,6 +111,14 @@ impl Auth {
         Some(TokenRights { name: entry.name, scopes: entry.scopes, tenants: entry.tenants })
     }
 
+    /// The names and tenants of the tokens and certificates that have this scope.
+    pub fn holders(&self, scope: Scope) -> Vec<(Arc<str>, Tenants)> {
+        let mut holders = self.tokens.as_ref().map(|file| file.holders(scope)).unwrap_or_default();
+        let certificates = self.certificates.iter().filter(|rule| rule.scopes.has(scope));
+        holders.extend(certificates.map(|rule| (rule.subject.as_str().into(), rule.tenants.clone())));
+        holders
+    }
+
     /// Tells whether any sender can send telemetry as this tenant. The process itself sends as its own.
     pub fn has_sender_for(&self, tenant: &TenantName) -> bool {
         *tenant == TenantName::self_tenant()

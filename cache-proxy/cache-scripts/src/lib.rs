@@ -29,6 +29,7 @@ mod store;
 
 pub use error::ScriptError;
 pub use host::{Host, LogLine, Pace};
+pub use script::{Digest, digest};
 pub use scripts::{ScriptSettings, Scripts};
 
 /// What `INFO`, `HELLO` and `redis.REDIS_VERSION` announce. Clients choose commands by it, so it is the newest version whose

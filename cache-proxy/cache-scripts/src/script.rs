@@ -13,9 +13,10 @@ use std::sync::atomic::AtomicBool;
 pub(crate) const CHUNK_NAME: &str = "@user_script";
 
 /// A SHA-1 in lower-case hex digits.
-pub(crate) type Digest = [u8; 40];
+pub type Digest = [u8; 40];
 
-pub(crate) fn digest(bytes: &[u8]) -> Digest {
+/// Returns the name by which `EVALSHA` knows a script.
+pub fn digest(bytes: &[u8]) -> Digest {
     let sum = ring::digest::digest(&SHA1_FOR_LEGACY_USE_ONLY, bytes);
     std::array::from_fn(|index| {
         let byte = sum.as_ref()[index / 2];

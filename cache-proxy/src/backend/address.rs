@@ -48,7 +48,7 @@ impl Backend {
 
     /// `None` if the server does not allow `INFO`.
     async fn identify(&self) -> Result<Option<Server>, BackendError> {
-        let mut client = RedisClient::open(self.reach(None).await?.0, &self.login()).await?;
+        let mut client = self.client(None).await?;
         let Ok(info) = from_redis_value::<InfoDict>(client.query(command_from_words(&[b"INFO"])).await?) else {
             return Ok(None);
         };

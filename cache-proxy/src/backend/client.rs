@@ -40,18 +40,16 @@ struct Meter {
 }
 
 impl RedisClient {
-    /// Logs in and selects the database, if `login` requires that.
-    pub(super) async fn open(wire: Stream, login: &RedisConnectionInfo) -> Result<RedisClient, BackendError> {
+    /// Takes a stream that is logged in.
+    pub(super) async fn open(wire: Stream) -> Result<RedisClient, BackendError> {
         let meter = Arc::<Mutex<Meter>>::default();
         let stream = MeteredStream { wire, meter: Arc::clone(&meter) };
         // Callers set their own deadlines.
         let config = AsyncConnectionConfig::new().set_response_timeout(None);
-        match MultiplexedConnection::new_with_config(login, stream, config).await {
-            Ok((connection, driver)) => Ok(RedisClient { connection, driver: Some(Box::pin(driver)), meter }),
-            Err(error) if error.is_io_error() => Err(io::Error::other(error).into()),
-            Err(error) if error.to_string().contains("SCRIPT KILL") => Err(BackendError::Busy),
-            Err(_) => Err(BackendError::Login),
-        }
+        let no_setup = RedisConnectionInfo::default().set_skip_set_lib_name();
+        let opened = MultiplexedConnection::new_with_config(&no_setup, stream, config).await;
+        let (connection, driver) = opened.map_err(io::Error::other)?;
+        Ok(RedisClient { connection, driver: Some(Box::pin(driver)), meter })
     }
 
     /// Sends one command. An error reply is a [`Value::ServerError`].

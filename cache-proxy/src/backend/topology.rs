@@ -125,6 +125,15 @@ fn read_u16(value: &Value) -> Option<u16> {
 /// The connection over which the slots were last read, with its address.
 type SlotSource = Option<(String, RedisClient)>;
 
+/// Asks the server that has refused `CLUSTER SLOTS` for its mode. Every user may send `HELLO`.
+async fn is_cluster(last: &mut SlotSource) -> Result<bool, BackendError> {
+    let Some((_, client)) = last else { return Ok(false) };
+    let reply = client.query(super::command_from_words(&[b"HELLO", b"2"])).await?;
+    let fields = reply.as_sequence().unwrap_or_default().as_chunks::<2>().0;
+    let is_text = |value: &Value, text: &str| from_redis_value_ref::<String>(value).is_ok_and(|found| found == text);
+    Ok(fields.iter().any(|[name, value]| is_text(name, "mode") && is_text(value, "cluster")))
+}
+
 impl Backend {
     /// Subscribes to the topology.
     pub(crate) fn topology(&self) -> watch::Receiver<Arc<Topology>> {
@@ -194,7 +203,7 @@ impl Backend {
     /// Notices a failover that no connection does: the old primary may hang, or go on accepting writes that are then lost.
     async fn follow_primary(&self) {
         while self.may_fail_over() {
-            self.find_primary().await;
+            basics::ignore_error(self.find_primary().await, "the next connection reports it");
             sleep(SENTINEL_INTERVAL).await;
         }
     }
@@ -257,8 +266,15 @@ impl Backend {
         for address in addresses.chain([self.url.address.as_str()]) {
             reason = match within(BACKEND_CONNECT_TIMEOUT, self.slots(address, last)).await {
                 Ok(Value::ServerError(error)) if error.code() == "LOADING" => "it is loading its data".to_owned(),
-                // The server is not part of a cluster, or does not allow the command.
-                Ok(Value::ServerError(_)) if known.is_empty() => return Topology::One(Arc::default()),
+                Ok(Value::ServerError(error)) => match within(BACKEND_CONNECT_TIMEOUT, is_cluster(last)).await {
+                    Ok(false) if known.is_empty() => return Topology::One(Arc::default()),
+                    Ok(_) => format!(
+                        "it is a cluster, and refused CLUSTER SLOTS ({} {})",
+                        error.code(),
+                        error.details().unwrap_or_default()
+                    ),
+                    Err(error) => error.to_string(),
+                },
                 Ok(reply) => match Cluster::read(&reply, address, &known) {
                     Some(cluster) => return Topology::Cluster(cluster),
                     None => "no cluster node has any slots".to_owned(),
@@ -266,13 +282,14 @@ impl Backend {
                 Err(error) => error.to_string(),
             };
         }
+        tracing::warn!(backend = self.url.address, error = reason, "the cache backend is unavailable");
         Topology::Unreachable(reason)
     }
 
     async fn slots(&self, address: &str, last: &mut SlotSource) -> Result<Value, BackendError> {
         let mut client = match last.take_if(|(queried_host, _)| queried_host == address) {
             Some((_, client)) => client,
-            None => RedisClient::open(self.reach(Some(address)).await?.0, &self.login()).await?,
+            None => self.client(Some(address)).await?,
         };
         let reply = client.query(super::command_from_words(&[b"CLUSTER", b"SLOTS"])).await?;
         *last = Some((address.to_owned(), client));

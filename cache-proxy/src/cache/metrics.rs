@@ -59,11 +59,11 @@ fn read(cache: &Cache, samples: &mut Samples) {
         }
         samples.count(&Metric::BackendUp.def(), &[], u64::from(backend.is_up()));
     }
-    for (name, rules) in &cache.services {
+    for (name, rules) in &cache.services.by_name {
         for (outcome, count) in [("admitted", &rules.admitted), ("refused", &rules.refused)] {
             samples.count(&Metric::ServiceCommands.def(), &[name, outcome], count.load(Ordering::Relaxed));
         }
-        for (outcome, count) in Outcome::COUNTED.iter().zip(&rules.outcomes) {
+        for (outcome, count) in Outcome::COUNTED.iter().zip(rules.outcomes.iter()) {
             samples.count(&Metric::ServiceOutcomes.def(), &[name, outcome], count.load(Ordering::Relaxed));
         }
     }

@@ -1,6 +1,9 @@
 //! Parses `cache.backend.url`.
 
+use percent_encoding::percent_decode_str;
 use service::Secret;
+use service::config::ListenAddress;
+use std::borrow::Cow;
 
 /// A server as `redis://[user[:password]@]host[:port][/database]` names it.
 #[derive(Debug, Clone)]
@@ -42,10 +45,24 @@ impl BackendUrl {
         let address = if has_port { address.to_owned() } else { format!("{address}:6379") };
         let (user, password) = match login.map(|login| login.split_once(':').unwrap_or((login, ""))) {
             None => (String::new(), None),
-            Some((user, password)) => (user.to_owned(), Some(Secret::new(password.to_owned()))),
+            Some((user, password)) => (decoded(user)?, Some(Secret::new(decoded(password)?))),
         };
         Ok(BackendUrl { address, host, user, password, database, is_encrypted })
     }
+
+    /// Reads an entry of `cache.backend.sentinels`. `host:port` has the scheme and the login of this URL, and a URL has its own.
+    pub(crate) fn sentinel(&self, text: &str) -> Result<BackendUrl, &'static str> {
+        if text.contains("://") {
+            return BackendUrl::parse(text);
+        }
+        text.parse::<ListenAddress>().map_err(|_| "invalid address")?;
+        Ok(BackendUrl { address: text.to_owned(), ..self.clone() })
+    }
+}
+
+fn decoded(text: &str) -> Result<String, &'static str> {
+    let decoded = percent_decode_str(text).decode_utf8();
+    decoded.map(Cow::into_owned).map_err(|_| "the user and the password of a backend URL must be UTF-8; write % as %25")
 }
 
 #[cfg(test)]

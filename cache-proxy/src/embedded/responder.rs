@@ -235,8 +235,8 @@ impl Responder {
             if local.iter().any(PushMessage::is_overflow) {
                 return Next::Close;
             }
-            for message in local {
-                self.out.bytes.extend_from_slice(&self.client.without_prefix(message).bytes);
+            for message in local.into_iter().filter_map(|message| self.client.without_prefix(message)) {
+                self.out.bytes.extend_from_slice(&message.bytes);
             }
         }
         next

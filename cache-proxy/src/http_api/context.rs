@@ -50,13 +50,13 @@ impl FromRequestParts<ApiState> for RequestContext {
         let caller = parts.extensions.remove::<Caller>().ok_or(ApiError::Internal)?;
         let cache = Arc::clone(&state.cache);
         let tenant = cache.tenants.get(&caller.tenant);
-        let rules = cache.services.get(&*caller.name).cloned();
+        let rules = cache.services.for_caller(&caller);
         Ok(RequestContext { cache, caller, tenant, rules })
     }
 }
 
 impl RequestContext {
-    /// A backend has one set of keys, which belongs to the tenant `default`.
+    /// Tells whether the caller may see the statistics of the backend.
     pub(super) fn owns_backend(&self) -> bool {
         self.caller.tenant == TenantName::default_tenant()
     }

@@ -61,7 +61,7 @@ pub(super) trait Keys: Send + Sync {
 /// Returns the caller's keys: those of the backend if there is one, else those of its tenant's engine.
 pub(super) fn context_keys(context: &RequestContext) -> Result<Box<dyn Keys + '_>, ApiError> {
     let Some(backend) = &context.cache.backend else { return Ok(Box::new(EmbeddedKeys::new(context))) };
-    if context.owns_backend() {
+    if context.cache.services.serves(&context.caller.tenant) {
         return Ok(Box::new(RemoteKeys::new(context, backend)));
     }
     Err(ApiError::NotAllowed(wording::bridge::keys_of_other_tenant(context.caller.tenant.as_str())))

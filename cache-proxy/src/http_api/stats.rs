@@ -102,6 +102,10 @@ pub(super) fn add_routes(routes: &mut Routes<ApiState>, method: &Method, id_suff
 }
 
 async fn stats(context: RequestContext) -> ApiResult {
+    // The counts of a backend are those of all its tenants.
+    if context.cache.backend.is_some() && !context.owns_backend() {
+        return Err(ApiError::NotAllowed(wording::bridge::keys_of_other_tenant(context.caller.tenant.as_str())));
+    }
     let stats = context_keys(&context)?.stats().await?;
     context.json(&stats)
 }

@@ -200,6 +200,12 @@ impl ClientState {
             Command::Hello => self.plan_hello(request),
             Command::Script | Command::Function if request.is_word(1, "kill") => Plan::Urgent,
             Command::Function if request.is_word(1, "stats") => Plan::Urgent,
+            Command::Config if self.identity.only_adds_notifications(request) => {
+                if self.server_state.in_multi {
+                    return error("ERR a restricted service cannot set notify-keyspace-events in a transaction");
+                }
+                Plan::Urgent
+            }
             Command::Client => self.plan_client_command(request),
             Command::Select => Plan::Stateful(Some(Setting::Database(request.arg(1).to_vec()))),
             Command::Auth | Command::Debug | Command::Wait => Plan::Stateful(None),
@@ -290,10 +296,12 @@ impl ClientState {
         self.enter(caller?)
     }
 
-    /// A backend has one set of keys, which belongs to the tenant `default`.
     fn enter(&mut self, caller: service::Caller) -> Result<(), &'static str> {
-        if caller.tenant != TenantName::default_tenant() {
-            return Err("NOPERM the keys of a backend belong to the tenant `default`, which this token may not access");
+        if !self.cache.services.serves(&caller.tenant) {
+            let refusal = "NOPERM the keys of a backend belong to the tenant `default`; set cache.backend.tenant_prefixes to \
+                           serve other tenants too";
+            tracing::warn!(service = &*caller.name, refusal, "the cache refused a login");
+            return Err(refusal);
         }
         self.identity.enter(&self.cache, &self.client, caller)
     }

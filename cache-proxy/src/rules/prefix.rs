@@ -4,13 +4,26 @@
 //! Always true:
 //! - a request that [`Prefix::check`] admits names all keys that it can reach, except for commands that `commands`
 //!   allows by name;
-//! - each of these keys has the prefix when the engine or a server sees it.
+//! - each of these keys has the prefix when the engine or a server sees it;
+//! - a keyspace notification reaches the service only if its key has the prefix.
 //!
 //! Start at [`Prefix::put_on`]; `replies` removes it.
 
 mod replies;
 
+use basics::TenantName;
 use resp::{Command, OwnedRequest, Request};
+
+/// What the channels begin with whose messages are the names of changed keys, as in `__keyevent@0__:del`.
+const KEY_EVENT: &[u8] = b"__keyevent@";
+
+/// Splits the channel for the changes of one key, such as `__keyspace@0__:user:7`, before that key.
+fn split_keyspace(channel: &[u8]) -> Option<(&[u8], &[u8])> {
+    if !channel.starts_with(b"__keyspace@") {
+        return None;
+    }
+    channel.windows(3).position(|part| part == b"__:").map(|index| channel.split_at(index + 3))
+}
 
 /// The positions of keys in a reply.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -49,6 +62,22 @@ impl Prefix {
         Prefix(text.as_bytes().into())
     }
 
+    /// The prefix of a tenant's service at a backend. No configured prefix has an `@`.
+    pub(crate) fn for_tenant(tenant: &TenantName, of_service: Option<&Prefix>) -> Prefix {
+        let of_service = of_service.map_or(&[][..], |prefix| &prefix.0);
+        Prefix(Prefix::new(&format!("@{tenant}:")).with(of_service).into())
+    }
+
+    /// The name of a channel or a pattern for the engine or a server.
+    fn with_channel(&self, channel: &[u8]) -> Vec<u8> {
+        // RESP2 clients get invalidations on the second. Both belong to Redis, and their messages name the keys.
+        if channel.starts_with(KEY_EVENT) || channel.starts_with(b"__redis__:") {
+            return channel.to_vec();
+        }
+        let (head, key) = split_keyspace(channel).unwrap_or((b"", channel));
+        [head, &self.0, key].concat()
+    }
+
     /// The name of a key for the engine or a server.
     pub(crate) fn with(&self, key: &[u8]) -> Vec<u8> {
         [&self.0, key].concat()
@@ -60,13 +89,13 @@ impl Prefix {
     /// The refusal, as Redis clients know it.
     pub(crate) fn check(command: Option<Command>, request: &Request<'_>) -> Result<(), String> {
         let has_word = |word: &str| (2..request.len()).any(|index| request.is_word(index, word));
+        let is_vague =
+            |name: &[u8]| name.starts_with(b"__key") && !name.starts_with(KEY_EVENT) && split_keyspace(name).is_none();
         let what = match command {
             Some(Command::Sort | Command::SortRo) if has_word("by") || has_word("get") => "SORT with BY or GET",
             Some(Command::Client) if request.is_word(1, "trackinginfo") => "CLIENT TRACKINGINFO",
-            Some(Command::Subscribe | Command::Psubscribe)
-                if request.from(1).any(|name| name.starts_with(b"__key")) =>
-            {
-                "subscribing to keyspace notifications"
+            Some(Command::Subscribe | Command::Psubscribe) if request.from(1).any(is_vague) => {
+                "a pattern for keyspace notifications that does not begin with __keyevent@ or __keyspace@*__:"
             }
             _ => return Ok(()),
         };
@@ -77,12 +106,11 @@ impl Prefix {
     pub(crate) fn put_on(&self, command: Option<Command>, request: &Request<'_>) -> Option<PrefixedRequest> {
         let command = command?;
         let mut more: Vec<Vec<u8>> = Vec::new();
+        let names_channels =
+            matches!(command, Command::Subscribe | Command::Unsubscribe | Command::Psubscribe | Command::Punsubscribe);
         let positions = match command {
             Command::Publish | Command::Keys => vec![1],
-            Command::Subscribe | Command::Unsubscribe | Command::Psubscribe | Command::Punsubscribe => {
-                // RESP2 clients get invalidations on this channel. It belongs to Redis, not to any service.
-                (1..request.len()).filter(|index| !request.arg(*index).starts_with(b"__redis__:")).collect()
-            }
+            _ if names_channels => (1..request.len()).collect(),
             Command::Scan => {
                 let positions = patterns(request);
                 if positions.is_empty() {
@@ -107,6 +135,7 @@ impl Prefix {
         let mut positions = positions.into_iter().peekable();
         for (index, argument) in request.from(0).enumerate() {
             match positions.next_if_eq(&index) {
+                Some(_) if names_channels => prefixed.push(&self.with_channel(argument)),
                 Some(_) => prefixed.push(&self.with(argument)),
                 None => prefixed.push(argument),
             }

@@ -8,6 +8,7 @@ fn rules(keys: &[&str], commands: &[&str], commands_per_second: Option<u32>) -> 
         keys: texts(keys),
         prefix: None,
         commands: texts(commands),
+        scripts: Vec::new(),
         commands_per_second,
         connections: Some(1),
         timeout: None,
@@ -103,7 +104,7 @@ fn a_service_with_a_prefix_runs_what_can_be_kept_within_it() {
         "json.get a",
         "sort a by b*",
         "pubsub channels",
-        "subscribe __keyspace@0__:a",
+        "psubscribe __keyspace*",
         "debug object a",
         "client trackinginfo",
     ];

@@ -141,15 +141,16 @@ impl Client {
         self.has_rules.store(has_rules, Ordering::Relaxed);
     }
 
-    /// A message as this client is to read it: without the prefix of its service.
-    pub(crate) fn without_prefix(&self, message: PushMessage) -> PushMessage {
+    /// A message as this client is to read it: without the prefix of its service. `None` if it is about another service's key.
+    pub(crate) fn without_prefix(&self, message: PushMessage) -> Option<PushMessage> {
         let info = self.info();
-        let Some(prefix) = info.prefix.as_ref() else { return message };
+        let Some(prefix) = info.prefix.as_ref() else { return Some(message) };
         if message.is_overflow() {
-            return message;
+            return Some(message);
         }
         let keys = if message.is_reply { &info.keys_in_late_reply } else { &KeysIn::Message };
-        PushMessage { bytes: prefix.take_off(keys, &message.bytes).into(), ..message }
+        let bytes = prefix.take_off(keys, &message.bytes);
+        (!bytes.is_empty()).then(|| PushMessage { bytes: bytes.into(), ..message })
     }
 
     pub(crate) fn note_seen(&self, now: Timestamp) {
@@ -261,8 +262,10 @@ impl Clients {
     /// Delivers messages to their recipients, and charges them to the budget of their tenant.
     pub(crate) fn deliver(&self, messages: impl Iterator<Item = PushMessage>, budget: &MemoryBudget) {
         for message in messages {
-            if let Some(client) = self.get(message.to) {
-                client.mailbox.put(&client.without_prefix(message), budget);
+            if let Some(client) = self.get(message.to)
+                && let Some(message) = client.without_prefix(message)
+            {
+                client.mailbox.put(&message, budget);
             }
         }
     }

@@ -14,14 +14,14 @@ use testkit::{DEADLINE, eventually, reserve_address};
 use tests::environment::{real_input_dir, require_program, rounds, run, suite_command};
 
 /// A server that is killed when it is dropped.
-pub(super) struct RedisServer(Child);
+pub(crate) struct RedisServer(Child);
 
 impl RedisServer {
     fn start(address: SocketAddr) -> RedisServer {
         RedisServer::with(address, &["--requirepass", "behind"])
     }
 
-    pub(super) fn with(address: SocketAddr, more: &[&str]) -> RedisServer {
+    pub(crate) fn with(address: SocketAddr, more: &[&str]) -> RedisServer {
         require_program("redis-server");
         RedisServer::run("redis-server".as_ref(), address, more)
     }
@@ -42,7 +42,6 @@ impl RedisServer {
 
     /// A Sentinel that knows the primary as `shop`, and replaces it after it has been silent for the given time.
     pub(super) fn sentinel(address: SocketAddr, primary: SocketAddr, dir: &Path, timeout: Duration) -> RedisServer {
-        let file = dir.join("sentinel.conf");
         let config = format!(
             "port {}\nbind 127.0.0.1\nsentinel monitor shop 127.0.0.1 {} 1\nsentinel down-after-milliseconds shop {}\n\
              sentinel failover-timeout shop 2000\n",
@@ -50,6 +49,11 @@ impl RedisServer {
             primary.port(),
             timeout.as_millis()
         );
+        RedisServer::sentinel_with(address, &config, dir)
+    }
+
+    pub(super) fn sentinel_with(address: SocketAddr, config: &str, dir: &Path) -> RedisServer {
+        let file = dir.join("sentinel.conf");
         std::fs::write(&file, config).unwrap();
         RedisServer::spawn(Command::new("redis-server").arg(&file).arg("--sentinel"), address)
     }

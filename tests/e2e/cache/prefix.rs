@@ -87,9 +87,7 @@ fn check_prefixes(cache: &CacheProcess, [shop, cart, all]: [&str; 3]) {
     hears(&mut second, "news of a change", &["2", "invalidate", "1", "a"]);
 
     let script = "eval \"redis.call('dbsize')\" 0";
-    for line in
-        ["randomkey", "flushall", "dbsize", script, "sort a by b*", "subscribe __keyevent@0__:set", "client list"]
-    {
+    for line in ["randomkey", "flushall", "dbsize", script, "sort a by b*", "psubscribe __key*", "client list"] {
         let told = first.say(line);
         assert!(told.starts_with("NOPERM"), "{line}: {told}");
     }
@@ -122,6 +120,33 @@ fn check_streams(cache: &CacheProcess, secret: &str) {
     }
 }
 
+/// What Spring Session does with an indexed repository.
+fn check_notifications(cache: &CacheProcess, [shop, cart, all]: [&str; 3]) {
+    let [mut shop, mut listener, mut cart, mut admin] = [shop, shop, cart, all].map(|token| {
+        let mut client = cache.open();
+        assert_eq!(client.say(&format!("auth {token}")), "OK");
+        client
+    });
+    check(&mut admin, "config set notify-keyspace-events K", &["OK"]);
+    check(&mut shop, "config set notify-keyspace-events Egx", &["OK"]);
+    check(&mut cart, "config set notify-keyspace-events \"\"", &["OK"]);
+    check(&mut shop, "config get notify-keyspace-events", &["2", "notify-keyspace-events", "gxKE"]);
+    for line in ["config get *", "config set maxmemory 1", "config set notify-keyspace-events g maxmemory 1"] {
+        assert!(shop.say(line).starts_with("NOPERM"), "{line}");
+    }
+    check(&mut listener, "subscribe __keyevent@0__:del", &["3", "subscribe", "__keyevent@0__:del", "1"]);
+    check(&mut listener, "psubscribe __keyspace@*__:s*", &["3", "psubscribe", "__keyspace@*__:s*", "2"]);
+    // The second key also matches the stored pattern.
+    for key in ["secret", "x__:shop:secret"] {
+        check(&mut cart, &format!("set {key} 1"), &["OK"]);
+        check(&mut cart, &format!("del {key}"), &["1"]);
+    }
+    check(&mut shop, "set session 1", &["OK"]);
+    check(&mut shop, "del session", &["1"]);
+    hears(&mut listener, "a deletion", &["4", "pmessage", "__keyspace@*__:s*", "__keyspace@0__:session", "del"]);
+    hears(&mut listener, "a deletion", &["3", "message", "__keyevent@0__:del", "session"]);
+}
+
 /// `cache_yaml` goes into the section `cache`.
 fn check_services(cache_yaml: &str) {
     let dir = tempfile::tempdir().unwrap();
@@ -131,6 +156,7 @@ fn check_services(cache_yaml: &str) {
     let cache = CacheProcess::start_in(dir.path(), cache_yaml, &security);
     check_prefixes(&cache, secrets);
     check_streams(&cache, secrets[0]);
+    check_notifications(&cache, secrets);
     cache.stop();
 }
 

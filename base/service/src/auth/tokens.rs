@@ -190,6 +190,13 @@ impl TokenFile {
         self.entries.load().iter().any(|entry| entry.scopes.has(scope) && entry.tenants.choose(Some(tenant)).is_some())
     }
 
+    /// The names and tenants of the tokens that have this scope.
+    pub(crate) fn holders(&self, scope: Scope) -> Vec<(Arc<str>, Tenants)> {
+        let entries = self.entries.load();
+        let holders = entries.iter().filter(|entry| entry.scopes.has(scope));
+        holders.map(|entry| (entry.name.clone(), entry.tenants.clone())).collect()
+    }
+
     /// The token with this digest. All are compared in full, so that timing reveals nothing.
     pub(crate) fn find(&self, presented: &Digest) -> Option<Entry> {
         let entries = self.entries.load();

@@ -246,7 +246,8 @@ fn scalar_value(text: &str, is_plain: bool, schema: &Value) -> Result<Value, Str
         let meant = nearest(text, words.into_iter()).map(|word| format!(" (did you mean `{word}`?)"));
         return Err(format!("{text:?} is not one of the allowed values{}", meant.unwrap_or_default()));
     }
-    if has_type(schema, "string") {
+    let mut choices = schema["anyOf"].as_array().into_iter().flatten().chain([schema]);
+    if let Some(schema) = choices.find(|choice| has_type(choice, "string")) {
         return string_value(text, schema);
     }
     // These do not quote the text. It may be a whole file of secrets, or `password:secret` that was meant to be a key.

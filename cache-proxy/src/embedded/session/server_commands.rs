@@ -43,6 +43,10 @@ impl Session {
                 reply.verbatim(&info::text(cache, turn, self.caller.database, self.is_admin(), &sections));
             }
             Command::Command => catalogue::respond(request, reply)?,
+            Command::Config if self.identity.only_adds_notifications(request) => {
+                settings::add_notifications(turn, &String::from_utf8_lossy(request.arg(3)))?;
+                reply.ok();
+            }
             Command::Config => settings::respond(cache, turn, self.caller.database, request, reply)?,
             Command::Time => {
                 let micros = cache.clock.now().0 / 1_000;

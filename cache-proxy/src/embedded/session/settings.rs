@@ -9,6 +9,8 @@ use cache_engine::{check_pattern, matches_pattern};
 use resp::{Reply, Request};
 use std::time::Duration;
 
+const BAD_EVENT_CLASS: &str = "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
+
 /// Names of Redis whose values do not change here.
 const FIXED: &[(&str, &str)] = &[
     ("appendonly", "no"),
@@ -72,6 +74,12 @@ pub(super) fn respond(
     }
 }
 
+/// Turns kinds of keyspace notifications on, and leaves those on that other clients need.
+pub(super) fn add_notifications(turn: &mut Turn<'_>, letters: &str) -> Result<(), String> {
+    let joined = format!("{}{letters}", turn.engine.notices());
+    if turn.engine.set_notices(&joined) { Ok(()) } else { Err(refusal("notify-keyspace-events", BAD_EVENT_CLASS)) }
+}
+
 /// Whether one of the glob patterns selects a setting.
 fn matches_any(patterns: &[String], name: &str) -> bool {
     patterns.iter().any(|pattern| matches_pattern(pattern.as_bytes(), name.as_bytes()))
@@ -96,7 +104,7 @@ fn values(cache: &Cache, turn: &Turn<'_>, database: usize) -> Vec<(&'static str,
 fn set(cache: &Cache, turn: &mut Turn<'_>, database: usize, name: &str, value: &str) -> Result<(), String> {
     match name {
         "notify-keyspace-events" if turn.engine.set_notices(value) => {}
-        "notify-keyspace-events" => return Err(refusal(name, "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.")),
+        "notify-keyspace-events" => return Err(refusal(name, BAD_EVENT_CLASS)),
         "slowlog-log-slower-than" => {
             let micros = value.parse().ok().filter(|micros| *micros >= -1);
             turn.statistics.slow_micros =

@@ -1,10 +1,11 @@
 //! Takes the prefix off the keys in replies. Everything else is passed on as it came, in either version of the protocol.
 
-use super::{KeysIn, Prefix};
+use super::{KEY_EVENT, KeysIn, Prefix, split_keyspace};
 use resp::{ReplyScanner, parse_integer};
 
 impl Prefix {
-    /// Removes the prefix from the keys in whole replies. Invalid data is passed on unchanged.
+    /// Removes the prefix from the keys in whole replies. Invalid data is passed on unchanged, and notifications about other keys are
+    /// left out.
     pub(crate) fn take_off(&self, keys: &KeysIn, replies: &[u8]) -> Vec<u8> {
         let mut walk = Walk { prefix: &self.0, rest: replies, out: Vec::with_capacity(replies.len()) };
         while !walk.rest.is_empty() {
@@ -51,11 +52,26 @@ impl<'a> Walk<'a> {
 
     /// The first word of a message determines the positions of its channels.
     fn message(&mut self) -> Option<()> {
+        let begin = self.out.len();
         let count = self.open()?;
         let kind = if count > 0 { self.text() } else { None };
+        let channel_index = match kind {
+            Some(b"message") => Some(1),
+            Some(b"pmessage") => Some(2),
+            _ => None,
+        };
+        let mut key_index = None;
+        let mut is_foreign = false;
         for index in 0..count {
+            let text = self.text().unwrap_or_default();
+            if Some(index) == channel_index {
+                key_index = text.starts_with(KEY_EVENT).then_some(index + 1);
+                is_foreign = split_keyspace(text).is_some_and(|(_, key)| !key.starts_with(self.prefix));
+            }
+            is_foreign |= Some(index) == key_index && !text.starts_with(self.prefix);
             let is_list = self.rest.first() == Some(&b'*');
             let inner = match (kind, index) {
+                _ if Some(index) == key_index => KeysIn::Itself,
                 (Some(b"message" | b"smessage" | b"pmessage"), 1) | (Some(b"pmessage"), 2) => KeysIn::Itself,
                 // A RESP2 client gets invalidations as a message whose payload is a list of keys.
                 (Some(b"message"), 2) if is_list => KeysIn::Each,
@@ -64,6 +80,9 @@ impl<'a> Walk<'a> {
                 _ => KeysIn::Nowhere,
             };
             self.value(&inner)?;
+        }
+        if is_foreign {
+            self.out.truncate(begin);
         }
         Some(())
     }
@@ -80,8 +99,11 @@ impl<'a> Walk<'a> {
     }
 
     fn key(&mut self) -> Option<()> {
-        let Some(key) = self.text().and_then(|text| text.strip_prefix(self.prefix)) else { return self.copy() };
-        self.out.extend_from_slice(format!("${}\r\n", key.len()).as_bytes());
+        let text = self.text().unwrap_or_default();
+        let (head, key) = split_keyspace(text).unwrap_or((b"", text));
+        let Some(key) = key.strip_prefix(self.prefix) else { return self.copy() };
+        self.out.extend_from_slice(format!("${}\r\n", head.len() + key.len()).as_bytes());
+        self.out.extend_from_slice(head);
         self.out.extend_from_slice(key);
         self.out.extend_from_slice(b"\r\n");
         let length = ReplyScanner::default().scan(self.rest).ok()?.length;

@@ -47,7 +47,7 @@ fn every_key_and_channel_of_a_request_gets_the_prefix() {
 
 #[test]
 fn what_could_tell_of_keys_of_others_is_refused() {
-    for line in ["sort a by b*", "sort_ro a get #", "subscribe __keyevent@0__:del", "client trackinginfo"] {
+    for line in ["sort a by b*", "sort_ro a get #", "psubscribe __key*__:*", "client trackinginfo"] {
         let owned = request(line);
         let command = Command::find(owned.borrow().arg(0));
         assert!(Prefix::check(command, &owned.borrow()).is_err_and(|text| text.starts_with("NOPERM")), "{line}");
