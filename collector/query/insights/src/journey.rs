@@ -12,6 +12,7 @@
 //!
 //! Start at [`journey`].
 
+use crate::OWN_SERVICE;
 use crate::services::{read_proxy_facts, record_peer};
 use basics::Timestamp;
 use model::{
@@ -202,7 +203,10 @@ impl<'a> Way<'a> {
         }
         let is_behind_sidecar = span.parent.is_some_and(|parent| self.spans[parent].proxy == Some(ProxyRole::Inbound));
         let is_outbound = span.proxy == Some(ProxyRole::Outbound);
-        if of != Some(&span.service) || (span.kind == SpanKind::Server && !is_outbound && !is_behind_sidecar) {
+        // A client of SQS sends no trace with its request, so the queue-bridge's publish is right below the client's span.
+        let is_publish = span.kind == SpanKind::Producer && span.record.stream.service() == Some(OWN_SERVICE);
+        let is_entered = of != Some(&span.service) && !is_publish;
+        if is_entered || (span.kind == SpanKind::Server && !is_outbound && !is_behind_sidecar) {
             return Some((StepKind::Service, span.service.clone()));
         }
         let is_call = is_outbound || (span.kind.is_call() && span.proxy != Some(ProxyRole::Inbound));

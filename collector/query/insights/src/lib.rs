@@ -40,3 +40,6 @@ pub use statements::{Statement, StatementCaller, StatementsRequest, StatementsRe
 pub use trace_key::trace_key;
 pub use traffic::for_each_stream;
 pub use usage::{Usage, UsageGroup, usage};
+
+/// The service of Outrigger's own spans.
+const OWN_SERVICE: &str = "outrigger";

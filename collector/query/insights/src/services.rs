@@ -10,6 +10,7 @@ mod graph;
 mod peers;
 mod routes;
 mod series;
+mod topics;
 
 pub use graph::{Dependency, Edge, GraphResult, Node, NodeKind, service_graph};
 pub use graph::{ServicesByAddress, call_target};

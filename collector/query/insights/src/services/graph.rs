@@ -6,9 +6,12 @@
 //! producer as its parent or as a link. Calls within a service are not edges, so a service and
 //! its sidecar are one node.
 //!
-//! Spans are paired by [`record_store::traffic`]. This file names the nodes and adds up the links. Start at [`Graph::new`].
+//! Spans are paired by [`record_store::traffic`], and [`super::topics`] knows the queue-bridge. This file names the nodes and adds up
+//! the links. Start at [`Graph::new`].
 
+use super::topics::{Attribution, Topics, is_of_bridge};
 use super::{ProxyStats, Requests, ServicesRequest, Stats};
+use crate::OWN_SERVICE;
 use crate::limits::ANSWERING_LOOKBACK;
 use crate::traffic::{CountScope, Counts, Selection, count};
 use basics::Timestamp;
@@ -18,9 +21,6 @@ use model::{Filter, PEER_KEYS, Peer, PeerKind, ProxyRefusal, ProxyRole, ServiceN
 use record_store::Snapshot;
 use record_store::traffic::{AdjustedCount, Durations, Relation, SpanClass, Total, Weight, WeightedDurations};
 use std::collections::{BTreeMap, BTreeSet};
-
-/// The service of Outrigger's own spans.
-const OWN_SERVICE: &str = "outrigger";
 
 /// What a node is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -207,6 +207,7 @@ impl ServicesByAddress {
 pub(super) struct Graph<'a> {
     names: &'a ServiceNames,
     answering: ServicesByAddress,
+    topics: Topics<'a>,
     /// Services whose SDK states no namespace although its name needs one. Only their sidecars tell their requests apart.
     counted_by_sidecar: BTreeSet<Box<str>>,
     pub(super) nodes: BTreeMap<NodeKey, Tally>,
@@ -282,6 +283,7 @@ impl<'a> Graph<'a> {
         let mut graph = Graph {
             names,
             answering: answering.with(counts, names),
+            topics: Topics::new(counts, names),
             counted_by_sidecar,
             nodes: BTreeMap::new(),
             edges: BTreeMap::new(),
@@ -289,6 +291,7 @@ impl<'a> Graph<'a> {
         };
         for (class, total) in counts.totals.iter() {
             graph.add_spans(&classes[class], total);
+            graph.add_consumed(&classes[class], total);
         }
         // The cache-proxy samples the commands that instrumented clients report too. Both together would show one cache as two.
         let mut callers = counts.calls.links().map(|(link, _)| &classes[link.parent]);
@@ -297,10 +300,20 @@ impl<'a> Graph<'a> {
             let parent = &classes[link.parent];
             let child = &classes[link.child];
             let durations = SampledDurations { durations, weight: call_weight(link.relation, parent, child) };
+            let is_own = &*child.service.name == OWN_SERVICE;
             match link.relation {
                 _ if parent.is_logged() => {}
                 Relation::Unanswered if has_cache_clients && is_cache_proxy_span(parent) => {}
+                Relation::Unanswered if is_of_bridge(parent) => graph.add_publish(parent, durations),
                 Relation::Unanswered => graph.add_unanswered(parent, durations),
+                Relation::Call if is_of_bridge(parent) => graph.add_message(parent, child, durations),
+                _ if is_of_bridge(child) => {}
+                // The deliveries of a message have the same parent as its request, and make that look like a retry.
+                Relation::Retry if is_own && parent.proxy.is_none() => graph.add_own_call(parent, child, durations),
+                Relation::Call if is_own => graph.add_own_call(parent, child, durations),
+                Relation::Call | Relation::Retry | Relation::Message if graph.topics.consumed_by(child).is_some() => {
+                    graph.add_queued(parent, child, durations.count());
+                }
                 Relation::Call => graph.add_call(parent, child, durations),
                 Relation::Retry => graph.add_retry(parent, child, durations.count()),
                 Relation::Message => graph.add_message(parent, child, durations),
@@ -337,12 +350,48 @@ impl<'a> Graph<'a> {
         }
     }
 
+    /// Counts the spans of a consumer whose messages were published over the queue-bridge's HTTP API.
+    fn add_consumed(&mut self, class: &SpanClass, total: &Total) {
+        let Some(topic) = self.topics.consumed_by(class).map(Box::<str>::from) else { return };
+        self.nodes.entry((NodeKind::Queue, topic.clone())).or_default();
+        let edge = self.edge(topic, (NodeKind::Service, self.label(class)));
+        edge.requests.absorb_weighted(&total.durations, class.weight, class.is_error);
+    }
+
+    /// Counts the queue-bridge's spans for the publishes to a topic.
+    fn add_publish(&mut self, publish: &SpanClass, durations: SampledDurations<'_>) {
+        let Some(topic) = &publish.peer else { return };
+        match self.topics.publisher(&topic.name) {
+            Attribution::Node(service) => self.add_to_queue(service.into(), topic.name.clone(), publish, durations),
+            Attribution::Counted => {}
+            Attribution::Unknown => self.add_unanswered(publish, durations),
+        }
+    }
+
+    /// Counts calls that Outrigger has answered.
+    fn add_own_call(&mut self, call: &SpanClass, result: &SpanClass, durations: SampledDurations<'_>) {
+        match self.topics.target(call) {
+            Attribution::Node(topic) => self.add_to_queue(self.label(call), topic.into(), call, durations),
+            Attribution::Counted => {}
+            Attribution::Unknown => self.add_call(call, result, durations),
+        }
+    }
+
+    fn add_to_queue(&mut self, from: Box<str>, queue: Box<str>, call: &SpanClass, durations: SampledDurations<'_>) {
+        let queue = (NodeKind::Queue, queue);
+        self.nodes.entry(queue.clone()).or_default().add_call(call, durations);
+        self.edge(from, queue).add_call(call, durations);
+    }
+
     fn add_unanswered(&mut self, call: &SpanClass, durations: SampledDurations<'_>) {
         if call.proxy == Some(ProxyRole::Inbound) {
             return self.add_request_of_proxy(call, durations);
         }
         self.add_outbound(call, durations.count());
-        let Some(target) = self.answering.target(self.names, call) else { return };
+        let Some(mut target) = self.answering.target(self.names, call) else { return };
+        if let (NodeKind::Queue, Some(queue)) = (target.0, &call.peer) {
+            target.1 = self.topics.node_name(queue);
+        }
         if target.0 != NodeKind::Service {
             self.nodes.entry(target.clone()).or_default().add_call(call, durations);
         }
@@ -381,8 +430,9 @@ impl<'a> Graph<'a> {
         let edge = match names_queue.and_then(|span| span.peer.as_ref()) {
             Some(queue) => {
                 self.add_queued(producer, consumer, durations.count());
-                self.nodes.entry((NodeKind::Queue, queue.name.clone())).or_default();
-                Some(self.edge(queue.name.clone(), (NodeKind::Service, self.label(consumer))))
+                let queue = self.topics.node_name(queue);
+                self.nodes.entry((NodeKind::Queue, queue.clone())).or_default();
+                Some(self.edge(queue, (NodeKind::Service, self.label(consumer))))
             }
             None => self.edge_between(producer, consumer),
         };
@@ -393,13 +443,13 @@ impl<'a> Graph<'a> {
 
     fn add_published(&mut self, producer: &SpanClass, consumer: &SpanClass, durations: SampledDurations<'_>) {
         let Some(queue) = &consumer.peer else { return };
-        let queue = (NodeKind::Queue, queue.name.clone());
-        self.nodes.entry(queue.clone()).or_default().add_call(producer, durations);
-        self.edge(self.label(producer), queue).add_call(producer, durations);
+        self.add_to_queue(self.label(producer), self.topics.node_name(queue), producer, durations);
     }
 
     fn add_queued(&mut self, producer: &SpanClass, consumer: &SpanClass, count: AdjustedCount) {
-        if let Some(pair) = self.labels_across(producer, consumer) {
+        if let Some(pair) = self.labels_across(producer, consumer)
+            && !is_of_bridge(producer)
+        {
             *self.queued.entry(pair).or_default() += count;
         }
     }

@@ -115,6 +115,73 @@ fn a_batch_consumer_is_called_by_each_of_its_producers() {
     check(&spans(kafka), calls, &[&queued[..], &dependencies].concat());
 }
 
+fn in_queue(record: Record, system: &str, queue: &str) -> Record {
+    with(with(record, "messaging.system", system), "messaging.destination.name", queue)
+}
+
+/// The spans of the queue-bridge for a message whose publisher has span 1.
+fn bridged(trace: u8, topic: &str) -> [Record; 2] {
+    let sent = with_kind(Producer, span("outrigger", "send", (trace, 3, 2), 11, 2));
+    [sent, take("outrigger", (trace, 4, 1))].map(|record| in_queue(record, "outrigger", topic))
+}
+
+/// A publish over the HTTP API, and the span of its consumer.
+fn posted(trace: u8, publisher: &str, topic: &str, consumer: &str) -> Vec<Record> {
+    let request = with(with_kind(Client, span(publisher, "POST", (trace, 1, 0), 10, 5)), "server.address", "queue");
+    let served = with_kind(Server, span("outrigger", "POST", (trace, 2, 1), 11, 3));
+    [&[request, served, take(consumer, (trace, 5, 1))][..], &bridged(trace, topic)].concat()
+}
+
+#[test]
+fn a_message_of_the_queue_bridge_leads_from_its_publisher_through_its_topic_to_its_consumer() {
+    let wanted = ["order > outrigger/orders 2/0", "outrigger/orders > bill 2/0", "order : bill 2"];
+    check(&[posted(1, "order", "orders", "bill"), posted(2, "order", "orders", "bill")].concat(), calls, &wanted);
+
+    let through_sqs = |trace| {
+        let sent = in_queue(send("order", trace), "aws_sqs", "orders.fifo");
+        let taken = in_queue(take("bill", (trace, 5, 1)), "aws.sqs", "orders.billing.fifo");
+        [[sent, taken], bridged(trace, "orders")].concat()
+    };
+    check(&[through_sqs(1), through_sqs(2)].concat(), calls, &wanted);
+
+    // The instrumentation of botocore makes a client span, and its request has no span at the bridge.
+    let through_botocore = |trace| {
+        let sent =
+            in_queue(with_kind(Client, span("order", "SQS.SendMessage", (trace, 1, 0), 10, 5)), "aws.sqs", "orders");
+        let stored =
+            in_queue(with_kind(Producer, span("outrigger", "send", (trace, 3, 1), 11, 2)), "outrigger", "orders");
+        let [_, delivered] = bridged(trace, "orders");
+        [sent, stored, delivered, take("bill", (trace, 5, 1))]
+    };
+    check(&[through_botocore(1), through_botocore(2)].concat(), calls, &wanted);
+
+    // The spans below one request arrive in any order.
+    let mut reversed = posted(2, "shop", "orders", "bill");
+    reversed.reverse();
+    let shared = [posted(1, "order", "orders", "bill"), reversed].concat();
+    let edges = ["order > outrigger/orders 1/0", "outrigger/orders > bill 2/0", "shop > outrigger/orders 1/0"];
+    check(&shared, calls, &[&edges[..], &["order : bill 1", "shop : bill 1"]].concat());
+
+    let mut pushed = posted(1, "order", "orders", "bill");
+    pushed[2] = with_kind(Server, span("bill", "POST", (1, 5, 4), 21, 3));
+    check(&pushed, calls, &["order > outrigger/orders 1/0", "outrigger/orders > bill 1/0"]);
+}
+
+#[test]
+fn a_consumer_that_could_belong_to_several_topics_is_attributed_to_none() {
+    let mut spans = [posted(1, "order", "orders", "bill"), posted(2, "order", "mails", "mail")].concat();
+    spans[2] = in_queue(spans[2].clone(), "aws_sqs", "orders.billing");
+    let edges = ["order > mail 1/0", "order > outrigger/mails 1/0", "order > outrigger/orders 1/0"];
+    let rest = ["outrigger/orders > bill 1/0", "order : bill 1", "order : mail 1"];
+    check(&spans, calls, &[edges, rest].concat());
+}
+
+#[test]
+fn a_queue_of_sqs_that_the_bridge_does_not_have_keeps_its_name() {
+    let spans = [&[in_queue(send("order", 1), "aws_sqs", "refunds")][..], &bridged(2, "orders")].concat();
+    check(&spans, calls, &["order > aws_sqs/refunds 1/0", "outrigger > outrigger/orders 1/0"]);
+}
+
 #[test]
 fn other_links_are_no_calls() {
     check(&[span("shop", "GET /", (1, 1, 0), 1, 9), linked(take("bill", (2, 1, 0)), &[1])], calls, &[]);
