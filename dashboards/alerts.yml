@@ -51,6 +51,10 @@ groups:
         expr: time() - outrigger_queue_last_loss_timestamp_seconds < 3600
         labels: { severity: page }
         annotations: { summary: "the broker removed unprocessed messages of {{ $labels.source }}: {{ $labels.reason }}" }
+      - alert: OutriggerQueueMessagesUnexplained
+        expr: time() - outrigger_queue_last_unexplained_timestamp_seconds < 3600
+        labels: { severity: ticket }
+        annotations: { summary: "messages of {{ $labels.source }} cannot be accounted for: {{ $labels.reason }}; run `outrigger doctor`" }
       - alert: OutriggerQueueMessagesUnrouted
         expr: max by (job, tenant, topic) (outrigger_queue_unrouted_messages) > 0
         for: 15m

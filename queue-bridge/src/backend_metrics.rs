@@ -29,8 +29,13 @@ pub(crate) fn show(registry: &Registry, backends: Backends, waiters: Arc<Waiters
         }
         for ((source, reason), loss) in backends.broker.iter().flat_map(|broker| broker.losses().totals()) {
             let labels = [source.as_str(), reason.name()];
-            samples.count(&Metric::LostMessages.def(), &labels, loss.count);
-            samples.count(&Metric::LastLoss.def(), &labels, loss.noticed_at.since(Timestamp(0)).as_secs());
+            let [total, last] = if reason.is_proof() {
+                [Metric::LostMessages, Metric::LastLoss]
+            } else {
+                [Metric::UnexplainedMessages, Metric::LastUnexplained]
+            };
+            samples.count(&total.def(), &labels, loss.count);
+            samples.count(&last.def(), &labels, loss.noticed_at.since(Timestamp(0)).as_secs());
         }
         let mut show = |metric: Metric, value| samples.count(&metric.def(), &[], value);
         show(Metric::WaitingPulls, waiters.count() as u64);

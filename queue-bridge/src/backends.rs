@@ -2,6 +2,7 @@
 
 use crate::config::QueueBridgeConfig;
 use crate::error::QueueBridgeError;
+use crate::left_behind::LeftBehind;
 use crate::replica_listener::ReplicaListener;
 use queue_backend::QueueBackend;
 use queue_broker::{BrokerBackend, BrokerSettings, Spool};
@@ -10,9 +11,10 @@ use service::ProcessContext;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::watch;
 
 /// The directory of the embedded queue in the data directory of the process, with a lock of its own.
-const FOLDER: &str = "queue";
+pub(crate) const FOLDER: &str = "queue";
 
 /// The backend that serves the API, and its parts.
 #[derive(Clone)]
@@ -29,13 +31,16 @@ impl Backends {
     pub(crate) fn open(
         config: &QueueBridgeConfig,
         http: SocketAddr,
+        is_declared: watch::Receiver<bool>,
         context: &ProcessContext,
     ) -> Result<(Backends, Option<ReplicaListener>), QueueBridgeError> {
         let dir = context.data_dir.join(FOLDER);
-        let open_embedded =
-            || EmbeddedQueue::open(config.engine(&dir, context.budget.limit_bytes()), context).map(Arc::new);
+        let open_embedded = || EmbeddedQueue::open(config.engine(&dir, context.budget.limit_bytes()), context);
         let Some(address) = config.backend.broker().map_err(QueueBridgeError::Backend)? else {
-            let embedded = open_embedded()?;
+            let mut embedded = open_embedded()?;
+            embedded.creates_on_use = config.backend.auto_create;
+            LeftBehind::report(config, &dir, Some(&embedded));
+            let embedded = Arc::new(embedded);
             return Ok((
                 Backends { serving: embedded.clone(), embedded: Some(embedded), broker: None, spool: None },
                 None,
@@ -45,12 +50,8 @@ impl Backends {
         let shared = config.backend.context(context.clock.clone()).map_err(QueueBridgeError::Backend)?;
         let unnamed_user = config.backend.installation.is_none().then(|| address.user().to_owned());
         let client = address.connect(shared.clone()).map_err(QueueBridgeError::Backend)?;
-        let embedded = config.backend.spool.then(open_embedded).transpose()?;
-        if embedded.is_none() && dir.join("wal").is_dir() {
-            tracing::warn!(
-                "the data directory has an embedded queue or a spool, whose messages are not served with this queue.backend"
-            );
-        }
+        let embedded = config.backend.spool.then(open_embedded).transpose()?.map(Arc::new);
+        LeftBehind::report(config, &dir, embedded.as_deref());
         let settings = BrokerSettings {
             address: listener.address().clone(),
             prefetch: config.backend.prefetch,
@@ -59,7 +60,7 @@ impl Backends {
             unnamed_user,
         };
         let broker = BrokerBackend::start(client, settings, context);
-        let spool = embedded.clone().map(|embedded| Spool::start(embedded, broker.clone(), context));
+        let spool = embedded.clone().map(|embedded| Spool::start(embedded, broker.clone(), is_declared, context));
         Ok((Backends { serving: broker.clone(), embedded, broker: Some(broker), spool }, Some(listener)))
     }
 

@@ -20,7 +20,6 @@ use queue_engine::{PageSize, UnsettledMessage};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::Caller;
-use service::telemetry::AUDIT_TARGET;
 
 /// The oldest messages that are neither settled nor dead letters.
 #[derive(Serialize, Deserialize, JsonSchema)]
@@ -110,9 +109,6 @@ async fn purge(
         return Err(ApiError::new(ErrorClass::Invalid, "has_grown", message));
     }
     state.backend.purge(of).await?;
-    let tenant = of.tenant.as_str();
-    let topic = of.topic.as_str();
-    let subscription = of.subscription.as_str();
-    tracing::info!(target: AUDIT_TARGET, tenant, caller = &*caller.name, topic, subscription, depth, "subscription purged");
+    target.audit(&caller, Some(depth), "subscription purged");
     Ok(Json(Changed { count: usize::try_from(depth).unwrap_or(usize::MAX), ttl_removed: None }))
 }

@@ -74,7 +74,14 @@ async fn read_within(
 /// Reads JSON; an empty body is an empty object.
 pub(crate) fn json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, ApiError> {
     let bytes = if bytes.trim_ascii().is_empty() { b"{}" } else { bytes };
-    serde_json::from_slice(bytes).map_err(misunderstood)
+    serde_json::from_slice(bytes).map_err(|error| {
+        // Tracking the path costs time, so only a body that has failed is read that way.
+        let tracked = serde_path_to_error::deserialize::<_, T>(&mut serde_json::Deserializer::from_slice(bytes));
+        match tracked.err().filter(|tracked| tracked.path().iter().len() > 0) {
+            Some(tracked) => ApiError::invalid(format!("invalid request body: {}: {error}", tracked.path())),
+            None => misunderstood(error),
+        }
+    })
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "it maps an error")]
@@ -85,4 +92,9 @@ pub(crate) fn misunderstood(error: serde_json::Error) -> ApiError {
 /// Reads a setting that `null` removes, as opposed to an omitted one.
 pub(crate) fn named<'de, T: Deserialize<'de>, D: Deserializer<'de>>(value: D) -> Result<Option<Option<T>>, D::Error> {
     Option::deserialize(value).map(Some)
+}
+
+/// Reads `null` like an omitted field. Generated clients send it for the fields that are not set.
+pub(crate) fn or_default<'de, T: Deserialize<'de> + Default, D: Deserializer<'de>>(value: D) -> Result<T, D::Error> {
+    Option::deserialize(value).map(Option::unwrap_or_default)
 }

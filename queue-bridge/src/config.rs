@@ -1,15 +1,17 @@
 //! The section `queue` of the configuration file.
 
 mod backend;
+mod services;
 
 pub(crate) use backend::{BackendConfig, BrokerAddress, REPLICAS_KEY};
+pub(crate) use services::ServiceConfig;
 
 use basics::{GIB, MIB};
 use queue_engine::EngineSettings;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::config::{Check, ConfigSize, ListenAddress};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 pub(crate) const HTTP_KEY: &str = "queue.http.listen";
 
@@ -29,10 +31,28 @@ pub struct QueueBridgeConfig {
     /// of memory.budget.
     #[schemars(extend("x-least" = "16MiB"))]
     pub memory: ConfigSize,
+    /// Brokers that your services must also work on. Whatever one of them lacks is refused with every backend.
+    pub portable_to: Vec<BrokerName>,
+    /// The topics that each service may publish to, consume from and administer. Services that are not listed are unrestricted,
+    /// unless an entry has the name `*`.
+    #[schemars(length(max = 1_024))]
+    pub services: Vec<ServiceConfig>,
+    /// A YAML file with topics and subscriptions. Each start creates them, and applies their settings.
+    pub topics_file: Option<PathBuf>,
     /// The write-ahead log, which makes each message durable before it is acknowledged.
     pub wal: WalConfig,
     /// Webhook delivery for push subscriptions.
     pub webhooks: WebhooksConfig,
+}
+
+/// A broker.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum BrokerName {
+    /// RabbitMQ.
+    RabbitMq,
+    /// Kafka.
+    Kafka,
 }
 
 /// Webhook delivery for push subscriptions.
@@ -72,6 +92,9 @@ impl Default for QueueBridgeConfig {
             http: HttpConfig::default(),
             storage: ConfigSize(16 * GIB),
             memory: ConfigSize(256 * MIB),
+            portable_to: Vec::new(),
+            services: Vec::new(),
+            topics_file: None,
             wal: WalConfig::default(),
             webhooks: WebhooksConfig::default(),
         }
@@ -94,6 +117,7 @@ impl QueueBridgeConfig {
     /// Reports values that conflict.
     pub fn check(&self, check: &mut Check<'_>) {
         self.backend.check(check);
+        services::check(&self.services, check);
     }
 
     /// The listen addresses, each with its configuration key.

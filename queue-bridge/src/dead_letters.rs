@@ -9,13 +9,14 @@ use crate::operations::{READ_ERRORS, Routes, WRITE_ERRORS, on_subscription};
 use crate::responses;
 use crate::target::Target;
 use crate::topics::{PageParams, Params};
-use axum::Json;
 use axum::extract::{Request, State};
 use axum::response::Response;
+use axum::{Extension, Json};
 use http::Method;
 use queue_engine::{DeadLetter, DeadLetterSelection, DeadReason, Message, PageSize, Redriven};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use service::Caller;
 use std::borrow::Cow;
 
 /// A page of dead letters.
@@ -96,6 +97,7 @@ async fn list(State(state): State<ApiState>, target: Target, params: Params) -> 
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 struct SelectedBody {
+    #[serde(deserialize_with = "body::or_default")]
     all: bool,
     /// All dead letters with this reason.
     reason: Option<String>,
@@ -147,8 +149,14 @@ async fn redrive(State(state): State<ApiState>, target: Target, request: Request
 }
 
 /// `POST …/dead-letters/delete`.
-async fn delete(State(state): State<ApiState>, target: Target, request: Request) -> Result<Json<Changed>, ApiError> {
+async fn delete(
+    State(state): State<ApiState>,
+    Extension(caller): Extension<Caller>,
+    target: Target,
+    request: Request,
+) -> Result<Json<Changed>, ApiError> {
     let which = selected(&state, request).await?;
     let count = state.backend.delete_dead(target.subscription(), which).await?;
+    target.audit(&caller, Some(count as u64), "dead letters deleted");
     Ok(Json(Changed { count, ttl_removed: None }))
 }

@@ -14,6 +14,14 @@ pub enum QueueBridgeError {
     /// The client of the broker cannot be set up.
     #[error("cannot use queue.backend: {0}")]
     Backend(String),
+    /// The declared topics are invalid, or the backend refuses one.
+    #[error("cannot apply queue.topics_file:\n{0}")]
+    Declarations(String),
+    /// The rules of services would not apply to anyone.
+    #[error(
+        "queue.services needs tokens or client certificates to identify services; set security.token_file, or remove it"
+    )]
+    ServicesWithoutCredentials,
 }
 
 impl QueueBridgeError {
@@ -22,7 +30,9 @@ impl QueueBridgeError {
         match self {
             QueueBridgeError::Listen(error) => error.class(),
             QueueBridgeError::Embedded(error) => error.class(),
-            QueueBridgeError::Backend(_) => ErrorClass::Invalid,
+            QueueBridgeError::Backend(_)
+            | QueueBridgeError::Declarations(_)
+            | QueueBridgeError::ServicesWithoutCredentials => ErrorClass::Invalid,
         }
     }
 }

@@ -5,6 +5,7 @@
 //!
 //! Start at [`QueueBridge::prepare`] for start-up, at `routes` for the API.
 
+mod access;
 mod api_error;
 mod api_state;
 pub mod api_types;
@@ -19,13 +20,18 @@ mod config;
 mod consumer_list;
 mod consumers;
 mod dead_letters;
+mod declarations;
 mod error;
+mod filter_json;
+mod left_behind;
 mod lifecycle;
 mod limits;
 mod message_json;
 mod metrics;
 mod operations;
 mod outage;
+mod portability;
+mod preflight;
 mod publish;
 mod pull;
 mod push;
@@ -36,6 +42,7 @@ mod responses;
 mod routes;
 mod settle;
 mod sqs;
+mod subscribing;
 mod subscription_json;
 mod subscriptions;
 mod target;
@@ -50,6 +57,7 @@ pub use config::QueueBridgeConfig;
 pub use error::QueueBridgeError;
 pub use lifecycle::{Addresses, PreparedBridge, QueueBridge};
 pub use metrics::Metric;
+pub use preflight::preflight;
 pub use routes::openapi_document;
 /// Copies the write-ahead log of this service while it runs, for a backup.
 pub use wal::copy as copy_wal;

@@ -1,14 +1,17 @@
 //! Starts and stops the queue-bridge.
 //!
-//! Start: bind the ports, open the backend, serve. Stop: complete waiting pulls, then stop the listeners and the backend.
+//! Start: bind the ports, open the backend, serve, apply the declared topics. Stop: complete waiting pulls, then stop the listeners and the backend.
 
+use crate::access::Services;
 use crate::api_state::ApiState;
 use crate::app::{self, HttpApp, Pages};
 use crate::backend_metrics;
 use crate::backends::Backends;
 use crate::config::{HTTP_KEY, QueueBridgeConfig};
+use crate::declarations::Declarations;
 use crate::error::QueueBridgeError;
 use crate::metrics::PushCounts;
+use crate::portability::Portability;
 use crate::push::Pusher;
 use crate::replica_listener::ReplicaListener;
 use crate::replicas::Forwarder;
@@ -23,6 +26,10 @@ use service::{
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::{oneshot, watch};
+
+/// The part of the readiness that waits for the declared topics.
+const DECLARATIONS_PART: &str = "queue.topics_file";
 
 /// Where it listens.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -38,6 +45,8 @@ pub struct PreparedBridge {
     state: ApiState,
     backends: Backends,
     for_replicas: Option<ReplicaListener>,
+    declarations: Declarations,
+    is_declared: watch::Sender<bool>,
     context: ProcessContext,
 }
 
@@ -48,6 +57,8 @@ pub struct QueueBridge {
     waiters: Arc<Waiters>,
     backends: Backends,
     addresses: Addresses,
+    /// Gets the error if the backend refuses a declared topic.
+    refusal: oneshot::Receiver<QueueBridgeError>,
 }
 
 impl QueueBridge {
@@ -60,9 +71,14 @@ impl QueueBridge {
         context: ProcessContext,
     ) -> Result<PreparedBridge, QueueBridgeError> {
         let has_credentials = context.auth.is_configured();
+        if !has_credentials && !config.services.is_empty() {
+            return Err(QueueBridgeError::ServicesWithoutCredentials);
+        }
+        let declarations = Declarations::load(config)?;
+        let is_declared = watch::Sender::new(declarations.topic_count() == 0);
         let tls = context.tls.clone();
         let http = bind(BindRequest { key: HTTP_KEY, address: &config.http.listen, has_credentials, tls })?;
-        let (backends, for_replicas) = Backends::open(config, http.address(), &context)?;
+        let (backends, for_replicas) = Backends::open(config, http.address(), is_declared.subscribe(), &context)?;
         let clock = context.clock.clone();
         let budget = context.budget.clone();
         // Webhooks get as many connections as a port, out of the descriptors that the process reserves for itself.
@@ -77,11 +93,15 @@ impl QueueBridge {
             consumers: Arc::default(),
             traces: Arc::new(Traces::new(clock.clone())),
             allows_private_webhooks: config.webhooks.allow_private,
+            creates_on_use: config.backend.auto_create,
+            services: Arc::new(Services::new(&config.services)),
+            portability: Arc::new(Portability::new(config)),
+            is_declared: is_declared.subscribe(),
             clock,
             budget,
             shares,
         };
-        Ok(PreparedBridge { http, state, backends, for_replicas, context })
+        Ok(PreparedBridge { http, state, backends, for_replicas, declarations, is_declared, context })
     }
 
     /// Where it listens, with the real ports.
@@ -91,6 +111,11 @@ impl QueueBridge {
 
     /// Waits until the queue-bridge fails, and returns why. The process should then stop and be restarted.
     pub async fn failed(&mut self) -> QueueBridgeError {
+        if !self.refusal.is_terminated()
+            && let Ok(error) = (&mut self.refusal).await
+        {
+            return error;
+        }
         std::future::pending().await
     }
 
@@ -122,7 +147,7 @@ impl PreparedBridge {
     /// Starts serving; nothing can fail any more. Must be called inside a runtime.
     pub fn serve(self) -> QueueBridge {
         let addresses = self.addresses();
-        let PreparedBridge { http, state, backends, for_replicas, context } = self;
+        let PreparedBridge { http, state, backends, for_replicas, declarations, is_declared, context } = self;
         let ProcessContext { guard, auth, health, registry, server, .. } = context;
         let waiters = state.waiters.clone();
         backend_metrics::show(&registry, backends.clone(), waiters.clone(), state.clock.clone());
@@ -136,8 +161,29 @@ impl PreparedBridge {
         if let Some(listener) = for_replicas {
             listener.serve(&listeners, server.clone(), api.clone());
         }
+        let (refuse, refusal) = oneshot::channel();
+        if !*is_declared.borrow() {
+            // A spool takes publishes while the broker is down.
+            if backends.spool.is_none() {
+                health.wait_for(DECLARATIONS_PART, "it is being applied");
+            }
+            let applied = declarations.apply(api.clone());
+            let health = health.clone();
+            listeners.spawn("declaration of topics", |stop| async move {
+                let outcome = tokio::select! {
+                    outcome = applied => outcome,
+                    () = stop.requested() => return,
+                };
+                if let Err(error) = outcome {
+                    basics::ignore_error(refuse.send(error), "the queue-bridge has stopped already");
+                    return;
+                }
+                is_declared.send_replace(true);
+                health.ready(DECLARATIONS_PART);
+            });
+        }
         let app = HttpApp(Arc::new(Pages { api, health, registry, metrics }));
         listeners.serve("listener of queue-bridge", http, server, front, app);
-        QueueBridge { listeners, waiters, backends, addresses }
+        QueueBridge { listeners, waiters, backends, addresses, refusal }
     }
 }

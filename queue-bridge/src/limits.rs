@@ -64,3 +64,10 @@ pub(crate) const SQS_QUEUES_MAX: u64 = 1_000;
 pub(crate) const SQS_DELAY_SECONDS_MAX: u64 = 900;
 pub(crate) const SQS_WAIT_SECONDS_MAX: u64 = 20;
 pub(crate) const SQS_VISIBILITY_SECONDS_MAX: u64 = 43_200;
+/// How long a request waits for `queue.topics_file` to be applied. It then gets 503.
+pub(crate) const DECLARATION_WAIT: Duration = Duration::from_secs(10);
+/// The pause before an entry of that file is tried again.
+pub(crate) const DECLARATION_PAUSE: Duration = Duration::from_secs(1);
+/// How long a queue that Spring has missed is remembered, and how many are. Beyond that, the oldest is forgotten.
+pub(crate) const SQS_MISS_AGE_MAX: Duration = Duration::from_secs(30);
+pub(crate) const SQS_MISSES_MAX: usize = 1_024;

@@ -86,6 +86,11 @@ service::define_metrics! {
             "Messages sent to webhooks, by outcome: taken, failed, refused or unreachable.",
             &["outcome"],
         ),
+        OmittedHeaders = counter(
+            "outrigger_queue_omitted_headers_total",
+            "Headers that were left out of a push, because HTTP cannot carry their name or value.",
+            &[],
+        ),
         BackendConnected = gauge(
             "outrigger_queue_backend_connected",
             "1 if this replica reaches the broker of queue.backend.url.",
@@ -108,12 +113,22 @@ service::define_metrics! {
         ),
         LostMessages = counter(
             "outrigger_queue_lost_messages_total",
-            "Unprocessed messages that are known to be lost, by reason: retention, compaction, deleted or unsubscribed.",
+            "Unprocessed messages that are known to be lost, by reason: retention, deleted or unsubscribed.",
             &["source", "reason"],
         ),
         LastLoss = gauge(
             "outrigger_queue_last_loss_timestamp_seconds",
             "When this replica last noticed such a loss, even one of an unknown number of messages.",
+            &["source", "reason"],
+        ),
+        UnexplainedMessages = counter(
+            "outrigger_queue_unexplained_messages_total",
+            "Messages that are missing without proof of a loss, by reason: shortfall, compaction, unbound or unrouted.",
+            &["source", "reason"],
+        ),
+        LastUnexplained = gauge(
+            "outrigger_queue_last_unexplained_timestamp_seconds",
+            "When this replica last noticed such messages, even an unknown number of them.",
             &["source", "reason"],
         ),
         UnroutedMessages = gauge(
@@ -158,6 +173,10 @@ pub(crate) struct PushCounts(Registry);
 impl PushCounts {
     pub(crate) fn new(registry: &Registry) -> PushCounts {
         PushCounts(registry.clone())
+    }
+
+    pub(crate) fn note_omitted_header(&self) {
+        self.0.counter(&Metric::OmittedHeaders.def(), &[]).inc();
     }
 
     pub(crate) fn note(&self, outcome: &str) {

@@ -24,8 +24,9 @@ use queue_engine::{HeaderValue, Name, NewMessage, PublishOutcome, When};
 use queue_rabbitmq::properties::ROUTING_KEY;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use serde_json::value::RawValue;
-use serde_json::{Map, Value};
+
 use service::api_error::ErrorDetails;
 use service::config::ConfigDuration;
 use service::openapi::JSON;
@@ -87,6 +88,10 @@ enum RepeatedOrBatch {
     Batch(Outcomes),
 }
 
+/// Any JSON object.
+#[derive(JsonSchema)]
+struct JsonPayload {}
+
 /// Any bytes.
 #[derive(JsonSchema)]
 #[schemars(extend("format" = "binary"))]
@@ -118,7 +123,7 @@ pub(crate) fn declare(routes: &mut Routes) {
         .header("traceparent", "Delivered with the message, like `tracestate` and `baggage`.")
         // Generated clients fail with more: openapi-python-client at `*/*`, and at a body that is a list or any value;
         // @hey-api/openapi-ts labels every message with the first type that ends in `json`.
-        .body::<Map<String, Value>>()
+        .body::<JsonPayload>()
         .body_as::<BinaryPayload>("application/octet-stream")
         .body_example(r#"{"order": 1017}"#)
         .json::<Stored>(201, "The message is stored durably.")
@@ -500,7 +505,10 @@ pub(crate) async fn publish_durably(
     let began = state.clock.now();
     let verdicts = match &state.spool {
         Some(spool) => Box::pin(spool.publish(tenant, topic, &messages)).await?,
-        None => state.backend.publish(tenant, topic, messages.clone()).await?,
+        None => {
+            state.declared().await?;
+            state.backend.publish(tenant, topic, messages.clone()).await?
+        }
     };
     state.traces.published(tenant, topic, &messages, &verdicts, began);
     Ok(verdicts)

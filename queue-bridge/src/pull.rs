@@ -10,7 +10,8 @@ use crate::operations::{Routes, WRITE_ERRORS, on_subscription};
 use crate::responses::Encode;
 use crate::settle::{ResultBody, SettlePlan, Settlement};
 use crate::target::Target;
-use crate::{body, responses};
+use crate::{body, responses, subscribing};
+use axum::Extension;
 use axum::extract::{Request, State};
 use axum::response::Response;
 use basics::{ErrorClass, ignore_error};
@@ -39,11 +40,14 @@ struct PullBody {
     #[schemars(extend("default" = PULL_MESSAGES))]
     max_messages: Option<usize>,
     /// How long to wait if there is no message; 30 seconds at most.
+    #[serde(deserialize_with = "body::or_default")]
     wait_ms: u64,
     /// How long the messages are leased; the subscription's `lease_ms` when absent.
     lease_ms: Option<u64>,
+    #[serde(deserialize_with = "body::or_default")]
     format: Format,
     /// Settlements of earlier messages, as for `/settle`. They take effect before the pull, which saves a request.
+    #[serde(deserialize_with = "body::or_default")]
     settle: Vec<Settlement>,
 }
 
@@ -170,11 +174,15 @@ pub(crate) fn declare(routes: &mut Routes) {
 }
 
 /// `POST …/pull`.
-async fn pull(State(state): State<ApiState>, target: Target, mut request: Request) -> Result<Response, ApiError> {
-    let caller = request.extensions_mut().remove::<Caller>();
+async fn pull(
+    State(state): State<ApiState>,
+    Extension(caller): Extension<Caller>,
+    target: Target,
+    mut request: Request,
+) -> Result<Response, ApiError> {
     // The replica that has forwarded a pull says who made it.
     let consumer = request.extensions_mut().remove::<ConsumerId>();
-    let consumer = consumer.or_else(|| Some(ConsumerId::new(caller.as_ref()?, request.headers())));
+    let consumer = consumer.unwrap_or_else(|| ConsumerId::new(&caller, request.headers()));
     let mut whole = body::read(request.into_body(), &state.budget).await?;
     let parameters: PullBody = body::json(&whole.bytes)?;
     let plan = if parameters.settle.is_empty() { None } else { Some(SettlePlan::new(parameters.settle)?) };
@@ -189,7 +197,7 @@ async fn pull(State(state): State<ApiState>, target: Target, mut request: Reques
     request.check().map_err(BackendError::from)?;
     let backend = state.backend.as_ref();
     let of = target.subscription();
-    backend.subscribe(of).await?;
+    subscribing::ensure(&state, &caller, of).await?;
     let mut unsettled = Vec::new();
     if let Some(plan) = plan {
         whole.charge(plan.batch_bytes())?;
@@ -199,16 +207,11 @@ async fn pull(State(state): State<ApiState>, target: Target, mut request: Reques
     // The consumer learns of failed settlements at once.
     let wait =
         if unsettled.is_empty() { Duration::from_millis(parameters.wait_ms).min(WAIT_MAX) } else { Duration::ZERO };
-    let consumer = consumer.map(|consumer| (of.to_id(), consumer));
-    let note = |delivered| {
-        if let Some(key) = &consumer {
-            state.consumers.note(key, delivered, state.clock.now());
-        }
-    };
-    note(0);
+    let key = (of.to_id(), consumer);
+    state.consumers.note(&key, 0, state.clock.now());
     let pull = Pull { backend, of, request, memory: &share.responses, stop: &state.waiters.stop };
     let deliveries = wait_in_a_slot(&state, &pull, wait.max(backend.wait_min())).await?;
-    note(deliveries.len());
+    state.consumers.note(&key, deliveries.len(), state.clock.now());
     let bytes = deliveries.iter().map(|delivery| FIELDS_BYTES + delivery.message.stored_len() as u64).sum();
     let batch = BatchReceipt::new(deliveries.iter().map(|delivery| delivery.receipt).collect());
     let batch_receipt = batch.as_ref().map(BatchReceipt::to_string);
@@ -216,7 +219,7 @@ async fn pull(State(state): State<ApiState>, target: Target, mut request: Reques
     let is_binary = parameters.format == Format::Binary && !deliveries.is_empty();
     let shown = DeliveryList { deliveries, format: parameters.format, topic: target.topic.to_string() };
     let content = Deliveries { messages: shown, batch_receipt, unsettled };
-    let response = if !caller.is_some_and(|caller| caller.may_still(Scope::Queue)) {
+    let response = if !caller.may_still(Scope::Queue) {
         Err(ApiError::new(ErrorClass::Forbidden, "forbidden", "the token was revoked while this pull waited"))
     } else if is_binary {
         responses::encoded(&share.responses, bytes, BinaryDeliveries(content)).await

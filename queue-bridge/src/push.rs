@@ -378,17 +378,18 @@ impl Push {
             }
             let is_coding = name == CONTENT_ENCODING;
             let is_of_event = name.get(..3).is_some_and(|start| start.eq_ignore_ascii_case("ce-"));
-            // A header that HTTP cannot carry is omitted; the payload is what matters.
-            if !is_of_event
-                && let Ok(name) = HeaderName::try_from(sent)
-                && let Ok(value) = HeaderValue::from_bytes(text.as_bytes())
-            {
-                // A structured event is not compressed itself, only its data.
-                if is_coding && matches!(webhook.format, WebhookFormat::Binary) {
-                    request = request.header(header::CONTENT_ENCODING, value.clone());
-                }
-                request = request.header(name, value);
+            if is_of_event {
+                continue;
             }
+            let (Ok(name), Ok(value)) = (HeaderName::try_from(sent), HeaderValue::from_bytes(text.as_bytes())) else {
+                self.counts.note_omitted_header();
+                continue;
+            };
+            // A structured event is not compressed itself, only its data.
+            if is_coding && matches!(webhook.format, WebhookFormat::Binary) {
+                request = request.header(header::CONTENT_ENCODING, value.clone());
+            }
+            request = request.header(name, value);
         }
         let body = match webhook.format {
             WebhookFormat::Binary => {

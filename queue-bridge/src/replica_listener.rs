@@ -3,10 +3,11 @@
 use crate::config::{BackendConfig, REPLICAS_KEY};
 use crate::consumers::ConsumerId;
 use crate::error::QueueBridgeError;
-use crate::replicas::{CONSUMER_HEADER, TENANT_HEADER, TOKEN_HEADER};
+use crate::replicas::{CALLER_HEADER, CONSUMER_HEADER, PROOF_HEADER, TENANT_HEADER, TOKEN_HEADER};
 use crate::routes::Api;
 use http::request::Parts;
 use http::{HeaderMap, Request, Response, StatusCode};
+use percent_encoding::percent_decode;
 use queue_backend::ReplicaAddress;
 use rustls::pki_types::PrivatePkcs8KeyDer;
 use service::auth::Auth;
@@ -95,11 +96,15 @@ impl ReplicaToken {
             return Err(Refusal::UnknownCredential);
         }
         let tenant = headers.get(TENANT_HEADER).and_then(|name| name.to_str().ok()?.parse().ok());
-        // The consumer's own name comes in another header.
+        let name = headers.get(CALLER_HEADER).map(|name| percent_decode(name.as_bytes()).decode_utf8_lossy());
         Ok(Caller {
             tenant: tenant.ok_or(Refusal::Tenant)?,
-            name: "".into(),
-            proof: Proof::Token,
+            name: name.unwrap_or_default().into(),
+            proof: match headers.get(PROOF_HEADER).map(|proof| proof.as_bytes()) {
+                Some(b"own") => Proof::Own,
+                Some(b"session") => Proof::Session,
+                _ => Proof::Token,
+            },
             ..Caller::local(peer)
         })
     }

@@ -16,3 +16,7 @@ pub(crate) const TOKEN_HEADER: &str = "outrigger-replica-token";
 pub(crate) const TENANT_HEADER: &str = "outrigger-replica-tenant";
 /// Says who has made a forwarded request.
 pub(crate) const CONSUMER_HEADER: &str = "outrigger-consumer";
+/// Says how the caller was authenticated: `own`, `session` or `token`.
+pub(crate) const PROOF_HEADER: &str = "outrigger-replica-proof";
+/// Carries the name of the caller, percent-encoded.
+pub(crate) const CALLER_HEADER: &str = "outrigger-replica-caller";

@@ -75,7 +75,7 @@ pub fn parse_workload(published: &[String], subscribed: &[String]) -> Result<Wor
     Ok(workload)
 }
 
-fn split_tenant(text: &str) -> Result<(TenantName, &str), QueueError> {
+pub(crate) fn split_tenant(text: &str) -> Result<(TenantName, &str), QueueError> {
     let Some((tenant, topic)) = text.split_once(':') else { return Ok((TenantName::default_tenant(), text)) };
     let tenant = tenant.parse::<TenantName>().map_err(|error| QueueError::Invalid(error.to_string()))?;
     Ok((tenant, topic))

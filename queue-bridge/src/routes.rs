@@ -9,6 +9,7 @@ use crate::api_state::ApiState;
 use crate::operations::Routes;
 use crate::replicas::RouteDecision;
 use crate::responses::boxed;
+use crate::sqs::Misses;
 use crate::target::Target;
 use crate::{backlog, consumer_list, dead_letters, publish, pull, settle, subscriptions, topics};
 use axum::Router;
@@ -21,6 +22,7 @@ use serde_json::Value;
 use service::api_error::ErrorBody;
 use service::openapi::Document;
 use service::{Body, ResponseBody, Scope};
+use std::sync::Arc;
 use tower_service::Service;
 
 /// The API. Clones share everything.
@@ -28,16 +30,30 @@ use tower_service::Service;
 pub(crate) struct Api {
     router: Router,
     pub(crate) state: ApiState,
+    pub(crate) misses: Arc<Misses>,
 }
 
 impl Api {
     pub(crate) fn new(state: ApiState) -> Api {
         let router = table().into_router(&state).fallback(not_found).method_not_allowed_fallback(wrong_method);
-        Api { router, state }
+        Api { router, state, misses: Arc::default() }
     }
 
     /// Handles one request; never fails, since every failure has a response.
     pub(crate) async fn respond(&self, request: Request<Body>) -> Response<ResponseBody> {
+        let mut admitted = self.state.services.admit(&request);
+        // A publish waits where it reaches the backend, because a spool takes it at once.
+        if admitted.is_ok() && !*self.state.is_declared.borrow() && request.uri().path().contains("/subscriptions/") {
+            admitted = self.state.declared().await;
+        }
+        match admitted {
+            Ok(()) => self.route(request).await,
+            Err(error) => boxed(error.into_response()),
+        }
+    }
+
+    /// Handles a request that has been admitted.
+    pub(crate) async fn route(&self, request: Request<Body>) -> Response<ResponseBody> {
         // The router allocates and clones more than a publish itself does, so the most frequent request bypasses it.
         if let Some(target) = Target::for_publish(&request) {
             let (Parts { headers, .. }, body) = request.into_parts();

@@ -38,7 +38,7 @@ pub(crate) struct Settlement {
     /// For `extend`: the new lease, from now.
     lease_ms: Option<u64>,
     /// For `nack` and `reject`: what went wrong. 256 bytes are kept.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "body::or_default")]
     error: String,
 }
 

@@ -11,12 +11,15 @@ mod attributes;
 mod batch;
 mod call;
 mod error;
+mod misses;
 mod queue_name;
 mod queues;
 mod receive;
 mod send;
 mod settle;
 mod trace_header;
+
+pub(crate) use misses::Misses;
 
 use crate::responses::boxed;
 use crate::routes::Api;

@@ -2,14 +2,14 @@
 
 use crate::api_error::ApiError;
 use crate::body::named;
+use crate::filter_json::{Conditions, FilterBody};
+use crate::portability::Portability;
 use crate::webhook::Webhook;
 use basics::{Timestamp, unsigned_millis};
 use queue_backend::{BackendKind, Capability};
-use queue_engine::{Filter, KeyOrdering, SubscriptionSettings, SubscriptionView, TopicPosition};
-use schemars::{JsonSchema, Schema};
+use queue_engine::{KeyOrdering, SubscriptionSettings, SubscriptionView, TopicPosition};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// A subscription.
@@ -38,6 +38,7 @@ pub struct SubscriptionBody {
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 struct SettingsBody {
     #[serde(skip_serializing_if = "Option::is_none", default, deserialize_with = "ignored")]
+    #[schemars(with = "Option<Conditions>")]
     filter: Option<FilterBody>,
     /// Maximum delivery attempts before a message becomes a dead letter.
     max_attempts: u32,
@@ -59,10 +60,10 @@ struct SettingsBody {
     /// How messages with one ordering key are leased; absent for `single`.
     #[serde(skip_serializing_if = "Option::is_none")]
     ordering: Option<OrderingName>,
-    /// How many messages may be leased at once; absent for `queue.backend.prefetch`.
+    /// How many messages may be leased at once; absent for the limit of the backend.
     #[serde(skip_serializing_if = "Option::is_none")]
     max_in_flight: Option<u16>,
-    /// The memory for fetched messages; absent for 64 MiB.
+    /// How many bytes may be leased at once; absent for the limit of the backend.
     #[serde(skip_serializing_if = "Option::is_none")]
     max_in_flight_bytes: Option<u64>,
     /// The Kafka consumer group, if the subscription has named one.
@@ -96,7 +97,7 @@ fn ignored<'de, D: serde::Deserializer<'de>, T>(deserializer: D) -> Result<Optio
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct ChangesBody {
-    #[schemars(with = "Option<FilterBody>")]
+    #[schemars(with = "Option<Conditions>")]
     #[serde(deserialize_with = "named")]
     filter: Option<Option<FilterBody>>,
     /// Maximum delivery attempts before a message becomes a dead letter; initially 10.
@@ -113,11 +114,11 @@ pub(crate) struct ChangesBody {
     dead_letter_max_bytes: Option<u64>,
     #[schemars(with = "Option<Webhook>")]
     #[serde(deserialize_with = "named")]
-    pub(crate) push: Option<Option<Webhook>>,
+    push: Option<Option<Webhook>>,
     ordering: Option<OrderingName>,
-    /// With a broker: how many messages may be leased at once, up to 20,000; initially `queue.backend.prefetch`.
+    /// How many messages may be leased at once, up to 20,000. With a broker, it is initially `queue.backend.prefetch`.
     max_in_flight: Option<u16>,
-    /// With a broker: the memory for fetched messages, up to an eighth of the memory budget; initially 64 MiB.
+    /// How many bytes may be leased at once, from 1 MiB. With a broker, it includes fetched messages, and is initially 64 MiB.
     max_in_flight_bytes: Option<u64>,
     /// With Kafka: the consumer group of a new subscription. An existing group continues at its offsets.
     group: Option<String>,
@@ -127,30 +128,6 @@ pub(crate) struct ChangesBody {
     binding_keys: Option<Vec<String>>,
     /// Where a new subscription starts: `earliest` (the default), `latest`, a sequence, or an RFC 3339 time.
     pub(crate) start: Option<PositionBody>,
-}
-
-/// A condition of the CloudEvents Subscriptions API. `exact`, `prefix` and `suffix` map attributes to strings.
-#[derive(Debug, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-#[schemars(rename = "Filter", transform = as_one_object)]
-enum FilterBody {
-    Exact(BTreeMap<String, String>),
-    Prefix(BTreeMap<String, String>),
-    Suffix(BTreeMap<String, String>),
-    All(Vec<FilterBody>),
-    Any(Vec<FilterBody>),
-    Not(Box<FilterBody>),
-}
-
-/// Describes an enum as one object with exactly one of its fields. openapi-python-client cannot read a recursive `oneOf`.
-fn as_one_object(schema: &mut Schema) {
-    let Some(Value::Array(variants)) = schema.remove("oneOf") else { return };
-    let fields = variants.iter().filter_map(|variant| variant["properties"].as_object().cloned()).flatten();
-    schema.insert("type".into(), "object".into());
-    schema.insert("properties".into(), Value::Object(fields.collect()));
-    schema.insert("additionalProperties".into(), false.into());
-    schema.insert("minProperties".into(), 1.into());
-    schema.insert("maxProperties".into(), 1.into());
 }
 
 /// A position in a topic: `earliest`, `latest`, a sequence, or an RFC 3339 time.
@@ -190,21 +167,28 @@ impl SettingsBody {
 }
 
 impl ChangesBody {
-    /// Fails if the backend does not have one of the given settings.
-    pub(crate) fn check_support(&self, backend: BackendKind) -> Result<(), ApiError> {
-        let changes_ordering = matches!(self.ordering, Some(OrderingName::Runs | OrderingName::None));
-        let limits_flow = self.max_in_flight.is_some() || self.max_in_flight_bytes.is_some();
+    /// Fails if a backend does not have one of the given settings, or the webhook is invalid.
+    pub(crate) fn check(&self, portability: &Portability, allows_private_webhooks: bool) -> Result<(), ApiError> {
         for (capability, is_used) in [
-            (Capability::DeadLetterLimits, self.dead_letter_retention_ms.or(self.dead_letter_max_bytes).is_some()),
-            (Capability::FlowSettings, changes_ordering || limits_flow),
+            (Capability::DeadLetterLimits, self.limits_dead_letters()),
             (Capability::NamedGroups, self.group.is_some()),
             (Capability::NamedQueues, self.queue.is_some() || self.binding_keys.is_some()),
         ] {
-            if is_used && !backend.supports(capability) {
-                return Err(backend.unsupported(capability).into());
+            if is_used {
+                portability.require(capability)?;
             }
         }
-        Ok(())
+        self.push.iter().flatten().try_for_each(|webhook| webhook.check(allows_private_webhooks))
+    }
+
+    /// Tells whether it can make dead letters expire.
+    pub(crate) fn limits_dead_letters(&self) -> bool {
+        self.dead_letter_retention_ms.or(self.dead_letter_max_bytes).is_some()
+    }
+
+    /// Tells whether it names a queue or group of the broker.
+    pub(crate) fn takes_over(&self) -> bool {
+        self.group.is_some() || self.queue.is_some()
     }
 
     pub(crate) fn apply(self, settings: &mut SubscriptionSettings) {
@@ -242,47 +226,6 @@ impl ChangesBody {
 /// Converts a changed setting from milliseconds, or keeps the old value.
 fn millis_or(new: Option<u64>, old: Duration) -> Duration {
     new.map_or(old, Duration::from_millis)
-}
-
-impl From<&Filter> for FilterBody {
-    fn from(filter: &Filter) -> FilterBody {
-        match filter {
-            Filter::Exact(name, text) => FilterBody::Exact(single_attribute(name, text)),
-            Filter::Prefix(name, text) => FilterBody::Prefix(single_attribute(name, text)),
-            Filter::Suffix(name, text) => FilterBody::Suffix(single_attribute(name, text)),
-            Filter::All(filters) => FilterBody::All(filters.iter().map(FilterBody::from).collect()),
-            Filter::Any(filters) => FilterBody::Any(filters.iter().map(FilterBody::from).collect()),
-            Filter::Not(filter) => FilterBody::Not(Box::new(FilterBody::from(&**filter))),
-        }
-    }
-}
-
-/// Builds the operand of a filter on one attribute.
-fn single_attribute(name: &str, text: &str) -> BTreeMap<String, String> {
-    BTreeMap::from([(name.to_owned(), text.to_owned())])
-}
-
-impl FilterBody {
-    /// All attributes of one condition must match.
-    fn read(self) -> Filter {
-        match self {
-            FilterBody::Exact(attributes) => match_all(attributes, Filter::Exact),
-            FilterBody::Prefix(attributes) => match_all(attributes, Filter::Prefix),
-            FilterBody::Suffix(attributes) => match_all(attributes, Filter::Suffix),
-            FilterBody::All(filters) => Filter::All(filters.into_iter().map(FilterBody::read).collect()),
-            FilterBody::Any(filters) => Filter::Any(filters.into_iter().map(FilterBody::read).collect()),
-            FilterBody::Not(filter) => Filter::Not(Box::new(filter.read())),
-        }
-    }
-}
-
-/// Builds a filter that requires every attribute to match.
-fn match_all(attributes: BTreeMap<String, String>, make: fn(String, String) -> Filter) -> Filter {
-    let mut filters: Vec<Filter> = attributes.into_iter().map(|(name, text)| make(name, text)).collect();
-    match filters.len() {
-        1 => filters.remove(0),
-        _ => Filter::All(filters),
-    }
 }
 
 impl PositionBody {

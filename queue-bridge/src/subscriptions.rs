@@ -1,19 +1,22 @@
 //! Shows, sets, seeks and deletes subscriptions.
 
+use crate::access::Right;
 use crate::api_error::ApiError;
 use crate::api_state::ApiState;
-use crate::body;
 use crate::operations::{READ_ERRORS, Routes, WRITE_ERRORS, on_subscription};
 use crate::subscription_json::{ChangesBody, PositionBody, SubscriptionBody};
 use crate::target::Target;
-use axum::Json;
+use crate::{body, subscribing};
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, Request, State};
+use axum::{Extension, Json};
 use basics::ErrorClass;
 use http::{Method, StatusCode};
-use queue_engine::TopicPosition;
+use queue_backend::Capability;
+use queue_engine::SubscriptionView;
 use schemars::JsonSchema;
 use serde::Deserialize;
+use service::Caller;
 
 pub(crate) fn declare(routes: &mut Routes) {
     let operation = on_subscription(Method::GET, "", "Get a subscription")
@@ -55,17 +58,27 @@ async fn show(State(state): State<ApiState>, target: Target) -> Result<Json<Subs
 /// `PUT …/subscriptions/{subscription}`.
 async fn set(
     State(state): State<ApiState>,
+    Extension(caller): Extension<Caller>,
     target: Target,
     request: Request,
 ) -> Result<Json<SubscriptionBody>, ApiError> {
     let whole = body::read(request.into_body(), &state.budget).await?;
     let mut changes: ChangesBody = body::json(&whole.bytes)?;
-    if let Some(Some(webhook)) = &changes.push {
-        webhook.check(state.allows_private_webhooks)?;
+    let of = target.subscription();
+    let limits_dead_letters = changes.limits_dead_letters();
+    if limits_dead_letters {
+        state.services.require(&caller, Right::Administer, of.topic, Some(of.subscription))?;
     }
-    let start = changes.start.take().map_or(Ok(TopicPosition::Earliest), PositionBody::read)?;
-    changes.check_support(state.backend.kind())?;
-    state.backend.change_subscription(target.subscription(), Box::new(|of| changes.apply(of)), start).await?;
+    if changes.takes_over() {
+        state.services.require_takeover(&caller)?;
+    }
+    changes.check(&state.portability, state.allows_private_webhooks)?;
+    let start = changes.start.take().map(PositionBody::read).transpose()?;
+    let start = subscribing::admit(&state, &caller, of, start).await?;
+    state.backend.change_subscription(of, Box::new(|of| changes.apply(of)), start).await?;
+    if limits_dead_letters {
+        target.audit(&caller, None, "dead letter limits set");
+    }
     show(State(state), target).await
 }
 
@@ -88,15 +101,18 @@ enum DeadLettersToo {
 /// `DELETE …/subscriptions/{subscription}`.
 async fn delete(
     State(state): State<ApiState>,
+    Extension(caller): Extension<Caller>,
     target: Target,
     params: Result<Query<DeleteParams>, QueryRejection>,
 ) -> Result<StatusCode, ApiError> {
     let Query(params) = params.map_err(|error| ApiError::invalid(error.body_text()))?;
     if params.forget {
+        state.portability.require(Capability::Forgetting)?;
         state.backend.forget_subscription(target.subscription()).await?;
+        target.audit(&caller, None, "subscription forgotten");
         return Ok(StatusCode::NO_CONTENT);
     }
-    let dead = state.backend.subscription(target.subscription()).await?.dead;
+    let SubscriptionView { depth, dead, .. } = state.backend.subscription(target.subscription()).await?;
     if dead > 0 && params.dead_letters.is_none() {
         return Err(ApiError::new(
             ErrorClass::Invalid,
@@ -108,6 +124,7 @@ async fn delete(
         ));
     }
     state.backend.delete_subscription(target.subscription()).await?;
+    target.audit(&caller, Some(depth + dead), "subscription deleted");
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -120,11 +137,14 @@ struct SeekBody {
 /// `POST …/seek`.
 async fn seek(
     State(state): State<ApiState>,
+    Extension(caller): Extension<Caller>,
     target: Target,
     request: Request,
 ) -> Result<Json<SubscriptionBody>, ApiError> {
     let whole = body::read(request.into_body(), &state.budget).await?;
-    let index = body::json::<SeekBody>(&whole.bytes)?.to.read()?;
-    state.backend.seek(target.subscription(), index).await?;
+    let position = body::json::<SeekBody>(&whole.bytes)?.to.read()?;
+    state.portability.require_position(position)?;
+    state.backend.seek(target.subscription(), position).await?;
+    target.audit(&caller, None, "subscription moved");
     show(State(state), target).await
 }

@@ -7,6 +7,7 @@ use basics::{ErrorClass, TenantName};
 use http::{Method, Request};
 use percent_encoding::percent_decode_str;
 use queue_engine::{Name, SubscriptionRef};
+use service::telemetry::AUDIT_TARGET;
 use service::{Body, Caller};
 use std::collections::HashMap;
 
@@ -41,6 +42,14 @@ impl Target {
         Some(Target { tenant: request.extensions().get::<Caller>()?.tenant.clone(), topic, subscription })
     }
 
+    /// Writes an audit record for a change that can cost messages. `count` is their number, where that is known.
+    pub(crate) fn audit(&self, caller: &Caller, count: Option<u64>, action: &str) {
+        let tenant = self.tenant.as_str();
+        let topic = self.topic.as_str();
+        let subscription = self.subscription.as_ref().map(Name::as_str);
+        tracing::info!(target: AUDIT_TARGET, tenant, caller = &*caller.name, topic, subscription, depth = count, "{action}");
+    }
+
     /// The subscription that the path names.
     pub(crate) fn subscription(&self) -> SubscriptionRef<'_> {
         // Routes without one in their path do not use it.
@@ -50,7 +59,7 @@ impl Target {
 }
 
 /// Parses a percent-encoded path segment as a name.
-fn parse_segment(segment: &str) -> Option<Name> {
+pub(crate) fn parse_segment(segment: &str) -> Option<Name> {
     percent_decode_str(segment).decode_utf8().ok()?.parse().ok()
 }
 
@@ -68,21 +77,20 @@ impl<S: Send + Sync> FromRequestParts<S> for Target {
     }
 }
 
-/// The tenant of a request.
-pub(crate) struct Tenant(pub(crate) TenantName);
-
-impl<S: Send + Sync> FromRequestParts<S> for Tenant {
-    type Rejection = ApiError;
-
-    async fn from_request_parts(parts: &mut Parts, _state: &S) -> Result<Tenant, ApiError> {
-        request_tenant(parts).map(Tenant)
-    }
-}
-
 /// Refuses a request that carries no caller.
 fn request_tenant(parts: &Parts) -> Result<TenantName, ApiError> {
     let caller = parts.extensions.get::<Caller>();
     caller
         .map(|caller| caller.tenant.clone())
         .ok_or_else(|| ApiError::new(ErrorClass::Forbidden, "forbidden", "authentication is required"))
+}
+
+/// Lists the other topics and subscriptions that a broker knows by the same name: `a.b` with `c` for `a` with `b.c`.
+pub(crate) fn readings(of: SubscriptionRef<'_>) -> impl Iterator<Item = (Name, Name)> {
+    let joined = format!("{}.{}", of.topic, of.subscription);
+    let mut readings: Vec<(Name, Name)> = Vec::new();
+    for (index, _) in joined.match_indices('.').filter(|(index, _)| *index != of.topic.as_str().len()) {
+        readings.extend(joined[..index].parse().ok().zip(joined[index + 1..].parse().ok()));
+    }
+    readings.into_iter()
 }

@@ -1,5 +1,6 @@
 //! Lists, shows, sets and deletes topics, and browses their messages without consuming them.
 
+use crate::access::Right;
 use crate::api_error::ApiError;
 use crate::api_state::ApiState;
 use crate::body;
@@ -7,9 +8,11 @@ use crate::body::named;
 use crate::limits::{PAGE_BYTES_MAX, PAGE_MESSAGES, PAGE_MESSAGES_MAX};
 use crate::message_json::{MessageBody, MessageFields};
 use crate::operations::{READ_ERRORS, Routes, WRITE_ERRORS, on_topic};
+use crate::portability::Portability;
 use crate::responses;
 use crate::subscription_json::SubscriptionBody;
-use crate::target::{Target, Tenant};
+use crate::target::Target;
+use axum::Extension;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, Request, State};
 use axum::response::Response;
@@ -20,6 +23,7 @@ use queue_engine::limits::DEFINITION_BYTES;
 use queue_engine::{Overflow, Page, PageSize, TopicSettings, TopicView};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use service::Caller;
 use service::openapi::Operation;
 use std::time::Duration;
 
@@ -63,7 +67,7 @@ struct SettingsBody {
 /// Changes to the settings of a topic. An omitted setting keeps its value.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-struct ChangesBody {
+pub(crate) struct TopicChanges {
     /// How long messages that every subscription has settled are kept for replay; one hour for a new topic.
     retention_ms: Option<u64>,
     /// The disk space that the topic may use. `null` removes the limit.
@@ -82,7 +86,17 @@ enum OverflowName {
     DropOldest,
 }
 
-impl ChangesBody {
+impl TopicChanges {
+    fn is_empty(&self) -> bool {
+        self.retention_ms.is_none() && self.max_bytes.is_none() && self.overflow.is_none()
+    }
+
+    /// Fails if a backend does not have one of the given settings.
+    pub(crate) fn check(&self, portability: &Portability) -> Result<(), ApiError> {
+        let has_values = self.retention_ms.is_some() || self.max_bytes.flatten().is_some() || self.overflow.is_some();
+        if has_values { portability.require(Capability::TopicSettings) } else { Ok(()) }
+    }
+
     fn apply(self, settings: &mut TopicSettings) {
         settings.retention = self.retention_ms.map_or(settings.retention, Duration::from_millis);
         settings.bytes_max = self.max_bytes.unwrap_or(settings.bytes_max);
@@ -140,7 +154,7 @@ pub(crate) fn declare(routes: &mut Routes) {
     let operation = on_topic(Method::PUT, "", "Create or update a topic")
         .named("topics", "put_topic")
         .description("The first publish or pull also creates a topic.")
-        .body::<ChangesBody>()
+        .body::<TopicChanges>()
         .body_is_optional()
         .body_example(r#"{"retention_ms": 600000}"#)
         .json::<TopicBody>(200, "The topic with its new settings.");
@@ -160,10 +174,12 @@ pub(crate) fn declare(routes: &mut Routes) {
 }
 
 /// `GET …/topics`.
-async fn list(State(state): State<ApiState>, Tenant(tenant): Tenant) -> Result<Response, ApiError> {
-    let share = state.shares.for_tenant(&tenant);
+async fn list(State(state): State<ApiState>, Extension(caller): Extension<Caller>) -> Result<Response, ApiError> {
+    let share = state.shares.for_tenant(&caller.tenant);
     let _turn = share.page_turn().await;
-    let topics = response_bodies(&state, state.backend.topics(&tenant).await?).await?;
+    let mut views = state.backend.topics(&caller.tenant).await?;
+    views.retain(|view| state.services.allows(&caller, Right::See, &view.name, None));
+    let topics = response_bodies(&state, views).await?;
     responses::json(&share.responses, topics.iter().map(TopicBody::bytes).sum(), Topics { topics }).await
 }
 
@@ -177,7 +193,7 @@ async fn show(State(state): State<ApiState>, target: Target) -> Result<Response,
 }
 
 /// Shows topics, with the counts of each subscription as its owner has them.
-async fn response_bodies(state: &ApiState, mut views: Vec<TopicView>) -> Result<Vec<TopicBody>, ApiError> {
+pub(crate) async fn response_bodies(state: &ApiState, mut views: Vec<TopicView>) -> Result<Vec<TopicBody>, ApiError> {
     if let Some(forwarder) = &state.forwarder {
         forwarder.fill_in_counts(&mut views, state.clock.now()).await?;
     }
@@ -188,16 +204,23 @@ async fn response_bodies(state: &ApiState, mut views: Vec<TopicView>) -> Result<
 }
 
 /// `PUT …/topics/{topic}`.
-async fn set(State(state): State<ApiState>, target: Target, request: Request) -> Result<Response, ApiError> {
+async fn set(
+    State(state): State<ApiState>,
+    Extension(caller): Extension<Caller>,
+    target: Target,
+    request: Request,
+) -> Result<Response, ApiError> {
     let whole = body::read(request.into_body(), &state.budget).await?;
-    let changes: ChangesBody = body::json(&whole.bytes)?;
-    let backend = state.backend.kind();
-    let has_settings =
-        changes.retention_ms.is_some() || changes.max_bytes.flatten().is_some() || changes.overflow.is_some();
-    if has_settings && !backend.supports(Capability::TopicSettings) {
-        return Err(backend.unsupported(Capability::TopicSettings).into());
+    let changes: TopicChanges = body::json(&whole.bytes)?;
+    let has_settings = !changes.is_empty();
+    if has_settings {
+        state.services.require(&caller, Right::Administer, &target.topic, None)?;
     }
+    changes.check(&state.portability)?;
     state.backend.change_topic(&target.tenant, &target.topic, Box::new(|of| changes.apply(of))).await?;
+    if has_settings {
+        target.audit(&caller, None, "topic settings set");
+    }
     show(State(state), target).await
 }
 
@@ -212,14 +235,18 @@ struct DeleteParams {
 /// `DELETE …/topics/{topic}`.
 async fn delete(
     State(state): State<ApiState>,
+    Extension(caller): Extension<Caller>,
     target: Target,
     params: Result<Query<DeleteParams>, QueryRejection>,
 ) -> Result<StatusCode, ApiError> {
     let Query(params) = params.map_err(|error| ApiError::invalid(error.body_text()))?;
     if params.forget {
+        state.portability.require(Capability::Forgetting)?;
         state.backend.forget_topic(&target.tenant, &target.topic).await?;
+        target.audit(&caller, None, "topic forgotten");
     } else {
         state.backend.delete_topic(&target.tenant, &target.topic).await?;
+        target.audit(&caller, None, "topic deleted");
     }
     Ok(StatusCode::NO_CONTENT)
 }
@@ -264,6 +291,7 @@ pub struct Messages<M = MessageFields> {
 /// `GET …/messages`.
 async fn browse(State(state): State<ApiState>, target: Target, params: Params) -> Result<Response, ApiError> {
     let (from, limit) = PageParams::read(params)?;
+    state.portability.require(Capability::Browsing)?;
     let most = PageSize { messages: limit, bytes: PAGE_BYTES_MAX };
     let share = state.shares.for_tenant(&target.tenant);
     let turn = share.page_turn().await;

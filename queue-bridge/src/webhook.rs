@@ -21,7 +21,7 @@ const TIMEOUT_MAX: Duration = Duration::from_secs(600);
 pub(crate) struct Webhook {
     /// Where messages are posted. Addresses in private networks need `queue.webhooks.allow_private`.
     pub(crate) url: String,
-    #[serde(default)]
+    #[serde(default, deserialize_with = "crate::body::or_default")]
     pub(crate) format: WebhookFormat,
     /// Maximum number of concurrent requests.
     #[schemars(range(min = 1, max = CONCURRENCY_MAX))]

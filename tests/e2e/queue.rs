@@ -1,7 +1,9 @@
 //! The queue-bridge as a process of its own: killed under load, and used from a terminal.
 
 mod contract;
+mod declared;
 pub(crate) mod deployment;
+mod sequences;
 mod sqs;
 mod suite_brokers;
 mod suite_failover;

@@ -77,6 +77,12 @@ fn check(args: &CheckArgs) -> Result<CheckedFiles, Failure> {
         }
         text.push_str(&format!("valid dashboards: {dashboards}\n"));
     }
+    let OutriggerConfig { cache, queue, data_dir, .. } = &loaded.config;
+    let of_queue = queue_bridge::preflight(queue, data_dir, &credentials.auth);
+    let of_queue = of_queue.map_err(|error| Failure::invalid(error.to_string()))?;
+    for line in cache_proxy::preflight(cache, data_dir, &credentials.auth).iter().chain(&of_queue) {
+        text.push_str(&format!("{line}\n"));
+    }
     let rules = &loaded.config.collector.rules;
     text.extend(rules.warnings(&credentials.auth).iter().map(|warning| format!("warning: {warning}\n")));
     let report = collector::check_rules(&rules.files);

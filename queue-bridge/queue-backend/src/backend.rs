@@ -70,7 +70,7 @@ pub trait QueueBackend: Send + Sync {
         Ok(())
     }
 
-    /// Publishes messages to a topic, which is created if it is missing. An invalid message is refused alone.
+    /// Publishes messages to a topic, which is created if it is missing and the settings allow that. An invalid message is refused alone.
     async fn publish(
         &self,
         tenant: &TenantName,
@@ -78,8 +78,8 @@ pub trait QueueBackend: Send + Sync {
         messages: Arc<[NewMessage]>,
     ) -> Result<Verdicts, BackendError>;
 
-    /// Creates a subscription and its topic with default settings, unless they exist.
-    async fn subscribe(&self, subscription: SubscriptionRef<'_>) -> Result<(), BackendError>;
+    /// Fails with the error for its topic or for itself, unless a subscription exists.
+    fn require_subscription(&self, subscription: SubscriptionRef<'_>) -> Result<(), BackendError>;
 
     /// Leases the messages that are available now. `memory` is charged for what has to be read first.
     async fn pull(

@@ -15,8 +15,8 @@ pub enum BackendKind {
     Kafka,
 }
 
-/// A feature in which backends differ. All of them have leases, retries, delays, expiry, ordering keys, filters, webhooks,
-/// dead letters and traces.
+/// A feature in which backends differ. All of them have leases, retries, delays, expiry, ordering keys, limits on messages in
+/// flight, filters, webhooks, dead letters and traces.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Capability {
     /// More than one queue-bridge serves the same topics.
@@ -25,7 +25,7 @@ pub enum Capability {
     NativeClients,
     /// A repeated publish is one message.
     IdempotencyKeys,
-    /// A subscription gets messages that were published before it existed.
+    /// A subscription gets messages that were published before it existed, although its topic had other subscriptions.
     EarlierMessages,
     /// A subscription starts at a time, or moves.
     Seeking,
@@ -41,8 +41,6 @@ pub enum Capability {
     TopicSettings,
     /// `dead_letter_retention_ms` and `dead_letter_max_bytes`.
     DeadLetterLimits,
-    /// `ordering`, `max_in_flight` and `max_in_flight_bytes`.
-    FlowSettings,
     /// `group`.
     NamedGroups,
     /// `queue` and `binding_keys`.
@@ -70,7 +68,7 @@ impl Support {
 
 impl Capability {
     /// All, in the order of the table.
-    pub const ALL: [Capability; 15] = [
+    pub const ALL: [Capability; 14] = [
         Capability::Replicas,
         Capability::NativeClients,
         Capability::IdempotencyKeys,
@@ -82,7 +80,6 @@ impl Capability {
         Capability::Purging,
         Capability::TopicSettings,
         Capability::DeadLetterLimits,
-        Capability::FlowSettings,
         Capability::NamedGroups,
         Capability::NamedQueues,
         Capability::Forgetting,
@@ -94,7 +91,7 @@ impl Capability {
             Capability::Replicas => "several replicas",
             Capability::NativeClients => "native clients",
             Capability::IdempotencyKeys => "idempotency keys",
-            Capability::EarlierMessages => "messages from before a subscription",
+            Capability::EarlierMessages => "earlier messages for a further subscription",
             Capability::Seeking => "seeking",
             Capability::SequencePositions => "seeking to a sequence",
             Capability::Browsing => "browsing a topic",
@@ -102,7 +99,6 @@ impl Capability {
             Capability::Purging => "purging",
             Capability::TopicSettings => "topic settings",
             Capability::DeadLetterLimits => "dead letter limits",
-            Capability::FlowSettings => "`ordering` and limits on messages in flight",
             Capability::NamedGroups => "`group`",
             Capability::NamedQueues => "`queue` and `binding_keys`",
             Capability::Forgetting => "deleting with `forget`",
@@ -133,9 +129,9 @@ impl BackendKind {
         use {BackendKind::*, Capability::*};
         match (self, capability) {
             (Embedded, Replicas) => No("use a broker"),
-            (Embedded, NativeClients | FlowSettings | NamedGroups | NamedQueues) => No("use a broker"),
+            (Embedded, NativeClients | NamedGroups | NamedQueues) => No("use a broker"),
             (Embedded, Forgetting) => No("omit the parameter"),
-            (RabbitMq | Kafka, FlowSettings | Forgetting) | (Kafka, NamedGroups) | (RabbitMq, NamedQueues) => Yes(""),
+            (RabbitMq | Kafka, Forgetting) | (Kafka, NamedGroups) | (RabbitMq, NamedQueues) => Yes(""),
             (RabbitMq, NamedGroups) => No("use `queue`"),
             (Kafka, NamedQueues) => No("use `group` and `filter`"),
             (Embedded, _) | (RabbitMq | Kafka, Replicas | NativeClients) | (Kafka, Seeking) => Yes(""),
@@ -143,7 +139,7 @@ impl BackendKind {
                 Yes("at the replica that has confirmed the first publish, until it restarts")
             }
             (RabbitMq, EarlierMessages) => {
-                Yes("for the first subscription, those published over HTTP that no queue received")
+                No("only the first subscription gets them, so declare the others before you publish")
             }
             (Kafka, EarlierMessages) => Yes("within the topic's `retention.ms`"),
             (RabbitMq, Seeking | SequencePositions) => No("a queue forgets settled messages, so publish them again"),

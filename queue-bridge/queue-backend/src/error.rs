@@ -26,7 +26,7 @@ pub enum BackendError {
         capability: Capability,
     },
     /// A topic or subscription is missing and may not be created on first use.
-    #[error("{} does not exist, and queue.backend.auto_create is off; check its name, or create it with PUT", missing_name(.0))]
+    #[error("{} does not exist, and queue.backend.auto_create is off; check its name, or declare it in queue.topics_file or with PUT", missing_name(.0))]
     NotCreated(QueueError),
     /// The broker cannot be reached, or refuses for now. Nothing has changed.
     #[error("{} is unavailable: {reason}", backend.name())]

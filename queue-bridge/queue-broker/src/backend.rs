@@ -204,12 +204,8 @@ impl QueueBackend for BrokerBackend {
         self.store_once(tenant, topic, &messages, |admitted| self.publish_admitted(tenant, topic, admitted)).await
     }
 
-    async fn subscribe(&self, subscription: SubscriptionRef<'_>) -> Result<(), BackendError> {
-        let Err(BackendError::Queue(missing)) = self.find(subscription) else { return Ok(()) };
-        if !self.shared.creates_on_use {
-            return Err(BackendError::NotCreated(missing));
-        }
-        self.change_subscription(subscription, Box::new(|_| ()), TopicPosition::Earliest).await
+    fn require_subscription(&self, subscription: SubscriptionRef<'_>) -> Result<(), BackendError> {
+        self.find(subscription).map(drop)
     }
 
     async fn pull(

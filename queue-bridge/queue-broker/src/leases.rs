@@ -9,6 +9,7 @@ use basics::Timestamp;
 use queue_engine::{Message, Receipt};
 use serde::{Deserialize, Serialize};
 use std::collections::{HashMap, VecDeque};
+use std::time::Duration;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 /// What a session knew about a message beyond its headers.
@@ -20,6 +21,9 @@ pub(crate) struct Lease {
     /// The end of the lease or the pause, in nanoseconds since 1970.
     pub(crate) until: i64,
     pub(crate) attempts: u32,
+    /// The hash of the ordering key, if the message was redriven. The broker then delivers later messages of its key first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) key: Option<u64>,
 }
 
 impl Lease {
@@ -50,6 +54,8 @@ pub(crate) fn fingerprint(message: &Message, envelope: &Envelope) -> u64 {
 pub(crate) struct InheritedLeases {
     by_fingerprint: HashMap<u64, VecDeque<Lease>>,
     fingerprints: HashMap<Receipt, u64>,
+    /// The keys of the redriven messages, each with the end of its lease.
+    keys: HashMap<u64, i64>,
 }
 
 impl InheritedLeases {
@@ -62,6 +68,7 @@ impl InheritedLeases {
             {
                 continue;
             }
+            inherited.keys.extend(lease.key.map(|key| (key, lease.until)));
             inherited.by_fingerprint.entry(lease.fingerprint).or_default().push_back(lease);
         }
         inherited
@@ -76,7 +83,16 @@ impl InheritedLeases {
         if let Some(receipt) = lease.receipt() {
             self.fingerprints.remove(&receipt);
         }
+        if let Some(key) = lease.key {
+            self.keys.remove(&key);
+        }
         Some(lease)
+    }
+
+    /// How long a redriven message that has not arrived yet holds this key.
+    pub(crate) fn key_held_for(&self, key: u64, now: Timestamp) -> Option<Duration> {
+        let until = Timestamp(*self.keys.get(&key)?);
+        (until > now).then(|| until.since(now))
     }
 
     pub(crate) fn contains(&self, receipt: Receipt) -> bool {

@@ -39,7 +39,7 @@ pub use names::Installation;
 pub use queue::{Destination, Queue, ReceivedMessage};
 pub use requirements::{Check, Severity, Workload, shell_quoted};
 pub use session::Session;
-pub use spool::Spool;
+pub use spool::{SPOOL, Spool};
 pub use topic_ids::TopicIds;
 
 #[cfg(test)]

@@ -35,10 +35,6 @@ pub(crate) const NAME_BYTES_MAX: usize = 249;
 
 /// Longest name of an installation. A longer one is refused.
 pub(crate) const INSTALLATION_BYTES_MAX: usize = 32;
-/// The highest `max_in_flight` of a subscription. A higher one is refused.
-pub(crate) const IN_FLIGHT_MAX: u16 = 20_000;
-/// The lowest `max_in_flight_bytes`: a session fetches this much at once. A lower one is refused.
-pub(crate) const IN_FLIGHT_BYTES_MIN: u64 = MIB;
 /// Binding keys of a subscription. More are refused.
 pub(crate) const BINDING_KEYS_MAX: usize = 64;
 /// Leases in one record of the catalogue, which then has about 60 KB. More take several records.

@@ -1,4 +1,7 @@
 //! Counts and logs the messages that a broker has removed before they were delivered.
+//!
+//! Always true: a loss has proof, such as an offset below the start of a log, or a queue that is gone. What only suggests one is
+//! reported as unexplained.
 
 use crate::limits::LOSS_SOURCES_MAX;
 use basics::{Clock, Timestamp};
@@ -11,8 +14,14 @@ use std::sync::Arc;
 pub enum LossReason {
     /// They were beyond the retention of a topic or a stream, or an operator deleted them.
     Retention,
-    /// Later records with their keys replaced them.
+    /// Unexplained: a compacted topic has gaps, which transactions leave too.
     Compaction,
+    /// Unexplained: a queue has fewer messages than were counted into it.
+    Shortfall,
+    /// Unexplained: an exchange was created again, and had no bindings for a moment.
+    Unbound,
+    /// Unexplained: a queue of unrouted messages is gone, and may have been drained before.
+    Unrouted,
     /// Their topic or queue was deleted, or expired.
     Deleted,
     /// They were retries of a subscription that was deleted, while its queue or group stayed.
@@ -20,11 +29,22 @@ pub enum LossReason {
 }
 
 impl LossReason {
+    /// Tells whether it proves a loss.
+    pub fn is_proof(self) -> bool {
+        match self {
+            LossReason::Retention | LossReason::Deleted | LossReason::Unsubscribed => true,
+            LossReason::Compaction | LossReason::Shortfall | LossReason::Unbound | LossReason::Unrouted => false,
+        }
+    }
+
     /// Its name in metrics and logs.
     pub fn name(self) -> &'static str {
         match self {
             LossReason::Retention => "retention",
             LossReason::Compaction => "compaction",
+            LossReason::Shortfall => "shortfall",
+            LossReason::Unbound => "unbound",
+            LossReason::Unrouted => "unrouted",
             LossReason::Deleted => "deleted",
             LossReason::Unsubscribed => "unsubscribed",
         }
@@ -56,12 +76,19 @@ impl Losses {
     /// Reports a loss in a subscription or an internal queue. A `count` of 0 means that the number is unknown.
     pub fn report(&self, source: &str, reason: LossReason, count: u64) {
         let text = match reason {
-            LossReason::Retention | LossReason::Compaction | LossReason::Deleted => {
+            LossReason::Compaction | LossReason::Shortfall | LossReason::Unbound | LossReason::Unrouted => {
+                "some messages cannot be accounted for; `outrigger doctor` says what to set so that a loss can be proven"
+            }
+            LossReason::Retention | LossReason::Deleted => {
                 "the broker has removed messages before they were processed; check its retention and policies"
             }
             LossReason::Unsubscribed => "messages that waited for a deleted subscription were dropped",
         };
-        tracing::error!(source, reason = reason.name(), known_count = count, "{text}");
+        if reason.is_proof() {
+            tracing::error!(source, reason = reason.name(), known_count = count, "{text}");
+        } else {
+            tracing::warn!(source, reason = reason.name(), known_count = count, "{text}");
+        }
         let mut totals = self.totals.lock();
         let mut key = (source.to_owned(), reason);
         if totals.len() >= LOSS_SOURCES_MAX && !totals.contains_key(&key) {

@@ -23,9 +23,10 @@ use service::{ProcessContext, Shutdown, Tasks};
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::watch;
 
 /// The name of the local topic, and of its subscription.
-const SPOOL: &str = "outrigger-spool";
+pub const SPOOL: &str = "outrigger-spool";
 const TOPIC: &str = "outrigger-spool-topic";
 const ORDERING_KEY: &str = "outrigger-spool-key";
 /// Longer than forwarding one batch may take.
@@ -42,19 +43,27 @@ pub struct Spool {
     memory: MemoryBudget,
     /// The tenants that have a task which forwards their messages.
     tenants: Mutex<HashSet<TenantName>>,
+    /// Becomes true once the broker has the declared subscriptions, which would miss earlier messages.
+    is_declared: watch::Receiver<bool>,
     tasks: Tasks,
     stop: Shutdown,
 }
 
 impl Spool {
     /// Starts forwarding what the local queue holds from earlier runs. Must be called inside a runtime.
-    pub fn start(local: Arc<EmbeddedQueue>, remote: Arc<BrokerBackend>, context: &ProcessContext) -> Arc<Spool> {
+    pub fn start(
+        local: Arc<EmbeddedQueue>,
+        remote: Arc<BrokerBackend>,
+        is_declared: watch::Receiver<bool>,
+        context: &ProcessContext,
+    ) -> Arc<Spool> {
         let spool = Arc::new(Spool {
             local,
             remote,
             name: SPOOL.parse().expect("it is a valid name"),
             memory: context.budget.clone(),
             tenants: Mutex::default(),
+            is_declared,
             tasks: Tasks::new(),
             stop: Shutdown::new(),
         });
@@ -122,6 +131,11 @@ impl Spool {
 
     async fn keep_forwarding(self: Arc<Self>, tenant: TenantName) {
         let of = SubscriptionRef { tenant: &tenant, topic: &self.name, subscription: &self.name };
+        let mut is_declared = self.is_declared.clone();
+        tokio::select! {
+            Ok(_) = is_declared.wait_for(|is_declared| *is_declared) => {}
+            () = self.stop.requested() => return,
+        }
         let mut is_new = true;
         while !self.stop.is_requested() {
             let Err(error) = self.forward(of, &mut is_new).await else { continue };

@@ -79,7 +79,7 @@ struct HeldMessage {
 /// The held messages of one ordering key.
 #[derive(Debug, Default)]
 struct KeyQueue {
-    /// In the order of their arrival.
+    /// In the order of their delivery.
     tags: VecDeque<u64>,
     leased_count: usize,
 }
@@ -171,7 +171,7 @@ impl Window {
         let is_unordered = leaves_in.is_some() || self.settings.consumer.ordering == KeyOrdering::Ignored;
         let key = if is_unordered { 0 } else { message.key_hash() };
         if key != 0 {
-            self.by_key.entry(key).or_default().tags.push_back(tag);
+            self.join_key(key, tag, &envelope);
         }
         self.bytes += HELD_BYTES + message.stored_len() as u64;
         let mut held = HeldMessage {
@@ -187,10 +187,28 @@ impl Window {
         let state = match (leaves_in, lease) {
             (Some(time), _) => State::Leaving { at: now.steady.saturating_add(time) },
             (None, Some(lease)) => self.continue_lease(tag, &mut held, &lease, now),
-            (None, None) => State::Ready,
+            (None, None) => match self.inherited.key_held_for(key, now.wall) {
+                Some(time) => State::Pausing { until: now.steady.saturating_add(time) },
+                None => State::Ready,
+            },
         };
         self.held.insert(tag, Box::new(held));
         self.set(tag, state);
+    }
+
+    /// Adds a message to those of its key. A redriven one goes ahead of the later ones that have not been tried.
+    fn join_key(&mut self, key: u64, tag: u64, envelope: &Envelope) {
+        let tags = &mut self.by_key.entry(key).or_default().tags;
+        let is_overtaken = |other: &&u64| {
+            let other = &self.held[*other];
+            let is_untried = other.state == State::Ready && other.envelope.attempts == 0;
+            envelope.is_requeued && is_untried && other.envelope.sequence > envelope.sequence
+        };
+        let index = tags.len() - tags.iter().rev().take_while(is_overtaken).count();
+        if let Some(overtaken) = tags.get(index) {
+            self.ready.remove(overtaken);
+        }
+        tags.insert(index, tag);
     }
 
     fn continue_lease(&mut self, tag: u64, held: &mut HeldMessage, lease: &Lease, now: Now) -> State {
@@ -235,6 +253,7 @@ impl Window {
                 receipt: receipt.map(|receipt| receipt.to_string()),
                 until: now.wall.saturating_add(until.saturating_sub(now.steady)).0,
                 attempts: held.envelope.attempts,
+                key: (held.envelope.is_requeued && held.key != 0).then_some(held.key),
             });
         }
         leases.extend(self.inherited.iter().cloned());

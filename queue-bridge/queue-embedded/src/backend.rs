@@ -38,6 +38,7 @@ impl QueueBackend for EmbeddedQueue {
         topic: &Name,
         messages: Arc<[NewMessage]>,
     ) -> Result<Verdicts, BackendError> {
+        self.require_usable(tenant, topic)?;
         let (done, waiting) = callback();
         if messages.iter().map(encoding_work).sum::<u64>() <= INLINE_BYTES_MAX {
             self.engine.publish(tenant, topic, &messages, done)?;
@@ -50,8 +51,8 @@ impl QueueBackend for EmbeddedQueue {
         Ok(waiting.await?.into_iter().map(|verdict| verdict.map_err(BackendError::Queue)).collect())
     }
 
-    async fn subscribe(&self, subscription: SubscriptionRef<'_>) -> Result<(), BackendError> {
-        Ok(self.engine.subscribe(subscription).map(drop)?)
+    fn require_subscription(&self, subscription: SubscriptionRef<'_>) -> Result<(), BackendError> {
+        Ok(self.engine.subscription_number(subscription).map(drop)?)
     }
 
     async fn pull(
@@ -167,6 +168,7 @@ impl QueueBackend for EmbeddedQueue {
         change: SubscriptionChange,
         start: TopicPosition,
     ) -> Result<(), BackendError> {
+        self.require_usable(subscription.tenant, subscription.topic)?;
         let next = match self.sequence(subscription, start).await {
             // The topic is created with the subscription, and has no messages yet.
             Err(BackendError::Queue(QueueError::NoTopic(_))) => 1,
@@ -230,6 +232,14 @@ impl QueueBackend for EmbeddedQueue {
 }
 
 impl EmbeddedQueue {
+    /// Fails if a topic is missing, and may not be created by using it.
+    fn require_usable(&self, tenant: &TenantName, topic: &Name) -> Result<(), BackendError> {
+        if self.creates_on_use || self.engine.has_topic(tenant, topic) {
+            return Ok(());
+        }
+        Err(BackendError::NotCreated(QueueError::NoTopic(topic.to_string())))
+    }
+
     async fn sequence(&self, subscription: SubscriptionRef<'_>, position: TopicPosition) -> Result<u64, BackendError> {
         let engine = self.engine.clone();
         let of = subscription.to_id();

@@ -26,6 +26,8 @@ use waiters::Waiters;
 /// The embedded queue, with its threads running. [`queue_backend::QueueBackend::stop`] ends them.
 pub struct EmbeddedQueue {
     engine: Engine,
+    /// Whether a publish or a new subscription creates its topic. It is on after [`EmbeddedQueue::open`].
+    pub creates_on_use: bool,
     waiters: Arc<Waiters>,
     /// Taken when it stops.
     running: Mutex<Option<(Threads, DataLock)>>,
@@ -61,7 +63,7 @@ impl EmbeddedQueue {
         engine.end_retention_by(expiry_clock.clone());
         let health = context.health.clone();
         let threads = Threads::start(engine.clone(), wal_writer, segment_preparer, health, maintenance, expiry_clock)?;
-        Ok(EmbeddedQueue { engine, waiters, running: Mutex::new(Some((threads, lock))) })
+        Ok(EmbeddedQueue { engine, creates_on_use: true, waiters, running: Mutex::new(Some((threads, lock))) })
     }
 
     /// The engine, for its figures and for calls that need not be awaited.

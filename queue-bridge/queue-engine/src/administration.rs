@@ -124,7 +124,7 @@ fn estimate_view(topic: &Topic, subscription: &mut Subscription, now: Now) -> Es
         created_at: subscription.created_at,
         next_sequence: subscription.next,
         depth: unseen.waiting + subscription.alive().len() as u64 + deferred_count,
-        in_flight: subscription.leased_count(now) as u64,
+        in_flight: subscription.in_flight(now).count as u64,
         dead: subscription.dead().len() as u64,
         oldest_at: oldest.into_iter().flatten().min(),
         counts,
@@ -133,6 +133,16 @@ fn estimate_view(topic: &Topic, subscription: &mut Subscription, now: Now) -> Es
 }
 
 impl QueueState {
+    /// All topics, without reading a message. The oldest time of a subscription may be too early.
+    pub(crate) fn estimated_views(&mut self, now: Now) -> Vec<TopicView> {
+        let ids: Vec<u32> = self.topics.keys().copied().collect();
+        let mut views = Vec::new();
+        for (view, estimates) in ids.into_iter().filter_map(|id| self.view(id, now)) {
+            views.push(TopicView { subscriptions: estimates.into_iter().map(|(view, _)| view).collect(), ..view });
+        }
+        views
+    }
+
     /// The view lacks its subscriptions, which come with it.
     fn view(&mut self, topic: u32, now: Now) -> Option<(TopicView, Vec<Estimate>)> {
         let topic = self.topics.get(&topic)?;
@@ -221,6 +231,11 @@ impl Engine {
         drop(state);
         view.map(|(view, estimates)| self.exact_topic(view, estimates))
             .ok_or_else(|| QueueError::NoTopic(name.to_string()))
+    }
+
+    /// Tells whether a topic exists.
+    pub fn has_topic(&self, tenant: &TenantName, name: &Name) -> bool {
+        self.shared.lock().topic_id(tenant, name).is_ok()
     }
 
     /// Creates a topic with these settings, or applies them to the existing one.
@@ -316,7 +331,11 @@ impl Engine {
         change(&mut settings);
         settings.check()?;
         self.shared.topic_for(&mut state, subscription.tenant, subscription.topic, now)?;
-        self.make_subscription(&mut state, subscription, settings, next, done).map(drop)
+        let id = self.make_subscription(&mut state, subscription, settings, next, done)?;
+        drop(state);
+        // A higher limit on messages in flight lets waiting pulls continue.
+        (self.shared.on_ready)(id);
+        Ok(())
     }
 
     /// Deletes a subscription with its dead letters.

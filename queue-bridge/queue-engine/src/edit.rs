@@ -13,7 +13,7 @@ use crate::message::Fingerprint;
 use crate::name::Name;
 use crate::open_message::{OpenMessage, put_moment, read_moment};
 use crate::part::{Group, Part};
-use crate::settings::{Overflow, SubscriptionSettings, TopicSettings};
+use crate::settings::{ConsumerSettings, KeyOrdering, Overflow, SubscriptionSettings, TopicSettings};
 use basics::{TenantName, Timestamp};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
@@ -67,6 +67,7 @@ impl Edit {
         match self {
             Edit::Topic { .. } => 1,
             Edit::TopicGone { .. } => 2,
+            Edit::Subscription { settings, .. } if has_flow_settings(settings) => 16,
             Edit::Subscription { .. } => 3,
             Edit::SubscriptionGone { .. } => 4,
             Edit::Cursor { .. } => 5,
@@ -112,6 +113,9 @@ impl Edit {
                 out.extend_from_slice(&next.to_le_bytes());
                 out.extend_from_slice(&created_at.0.to_le_bytes());
                 put_text(out, name.as_str());
+                if has_flow_settings(settings) {
+                    write_flow_settings(out, &settings.consumer);
+                }
                 write_subscription_settings(out, settings);
             }
             Edit::Cursor { subscription, next: number } | Edit::Settled { subscription, sequence: number } => {
@@ -174,13 +178,15 @@ fn read_body(kind: u8, body: &mut Reader<'_>) -> Option<Edit> {
     Some(match kind {
         1 => read_topic(body)?,
         2 => Edit::TopicGone { id: body.u32()? },
-        3 => {
+        3 | 16 => {
             let id = body.u32()?;
             let topic = body.u32()?;
             let next = body.u64()?;
             let created_at = Timestamp(body.i64()?);
             let name = body.text()?.parse().ok()?;
-            Edit::Subscription { id, topic, next, name, created_at, settings: read_subscription_settings(body)? }
+            let consumer = if kind == 16 { read_flow_settings(body)? } else { ConsumerSettings::default() };
+            let settings = read_subscription_settings(body, consumer)?;
+            Edit::Subscription { id, topic, next, name, created_at, settings }
         }
         4 => Edit::SubscriptionGone { id: body.u32()? },
         5 => Edit::Cursor { subscription: body.u32()?, next: body.u64()? },
@@ -231,6 +237,32 @@ fn put_duration(out: &mut Vec<u8>, duration: Duration) {
     out.extend_from_slice(&u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX).to_le_bytes());
 }
 
+fn has_flow_settings(settings: &SubscriptionSettings) -> bool {
+    settings.consumer != ConsumerSettings::default()
+}
+
+fn write_flow_settings(out: &mut Vec<u8>, consumer: &ConsumerSettings) {
+    out.push(match consumer.ordering {
+        KeyOrdering::Single => 0,
+        KeyOrdering::Runs => 1,
+        KeyOrdering::Ignored => 2,
+    });
+    out.extend_from_slice(&consumer.in_flight_max.unwrap_or(0).to_le_bytes());
+    out.extend_from_slice(&consumer.in_flight_bytes_max.unwrap_or(0).to_le_bytes());
+}
+
+fn read_flow_settings(body: &mut Reader<'_>) -> Option<ConsumerSettings> {
+    let ordering = match body.u8()? {
+        0 => KeyOrdering::Single,
+        1 => KeyOrdering::Runs,
+        2 => KeyOrdering::Ignored,
+        _ => return None,
+    };
+    let in_flight_max = Some(u16::from_le_bytes(body.array()?)).filter(|count| *count > 0);
+    let in_flight_bytes_max = Some(body.u64()?).filter(|bytes| *bytes > 0);
+    Some(ConsumerSettings { ordering, in_flight_max, in_flight_bytes_max, ..ConsumerSettings::default() })
+}
+
 fn write_subscription_settings(out: &mut Vec<u8>, settings: &SubscriptionSettings) {
     out.extend_from_slice(&settings.attempts_max.to_le_bytes());
     for duration in [settings.lease, settings.backoff_min, settings.backoff_max, settings.dead_kept_for] {
@@ -243,7 +275,7 @@ fn write_subscription_settings(out: &mut Vec<u8>, settings: &SubscriptionSetting
     }
 }
 
-fn read_subscription_settings(body: &mut Reader<'_>) -> Option<SubscriptionSettings> {
+fn read_subscription_settings(body: &mut Reader<'_>, consumer: ConsumerSettings) -> Option<SubscriptionSettings> {
     Some(SubscriptionSettings {
         attempts_max: body.u32()?,
         lease: Duration::from_nanos(body.u64()?),
@@ -252,7 +284,7 @@ fn read_subscription_settings(body: &mut Reader<'_>) -> Option<SubscriptionSetti
         dead_kept_for: Duration::from_nanos(body.u64()?),
         dead_bytes_max: body.u64()?,
         note: body.text()?.to_owned(),
-        consumer: crate::settings::ConsumerSettings::default(),
+        consumer,
         filter: if body.0.is_empty() { None } else { Some(Filter::read(body)?) },
     })
 }

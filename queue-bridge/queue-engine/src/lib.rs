@@ -58,7 +58,7 @@ pub use ids::{IdempotencyKey, RecentIds};
 pub use message::{HeaderValue, Message, NewMessage};
 pub use name::Name;
 pub use open_message::DeadReason;
-pub use opening::{EngineContext, OpenReport, OpenedEngine, open};
+pub use opening::{EngineContext, OpenReport, OpenedEngine, open, read_topics};
 pub use publish::{PublishOutcome, Verdicts, WhenPublished};
 pub use pull::{Delivery, PullBatch, PullRequest, SubscriptionNumber};
 pub use receipt::{BatchReceipt, Receipt};

@@ -120,3 +120,7 @@ pub const STATE_BYTES_MAX: u64 = 4 * 1024 * MIB;
 const _: () = assert!(MESSAGE_BYTES_MAX <= PUBLISH_BYTES_MAX);
 const _: () = assert!(PUBLISH_BYTES_MAX < wal::limits::ENTRY_BYTES_MAX);
 const _: () = assert!(GROUP_BYTES * 4 <= SMALL_PART_BYTES * 4 && SMALL_PART_BYTES * 4 <= PART_BYTES);
+/// The highest `max_in_flight` of a subscription. A higher one is refused.
+pub const IN_FLIGHT_MAX: u16 = 20_000;
+/// The lowest `max_in_flight_bytes`: a broker's session fetches this much at once. A lower one is refused.
+pub const IN_FLIGHT_BYTES_MIN: u64 = MIB;

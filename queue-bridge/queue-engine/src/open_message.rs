@@ -116,7 +116,7 @@ impl OpenMessage {
         self.key != 0
             && match self.state {
                 OpenState::Leased => true,
-                OpenState::Waiting => self.deliveries > 0,
+                OpenState::Waiting => self.deliveries > 0 || self.due == AT_ONCE,
                 OpenState::Scheduled | OpenState::Blocked | OpenState::Dead(_) => false,
             }
     }

@@ -3,6 +3,7 @@
 //! Start at [`open`].
 
 use crate::QueueError;
+use crate::administration::TopicView;
 use crate::bytes_at::Reader;
 use crate::checkpoint::Maintenance;
 use crate::clocks::Clocks;
@@ -19,7 +20,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use wal::{Position, ReadEntry, Recovery, SegmentPreparer, WalError, WalWriter};
+use wal::{Position, ReadEntry, Recovery, SegmentPreparer, Wal, WalError, WalWriter};
 
 /// The engine's dependencies.
 pub struct EngineContext {
@@ -77,25 +78,10 @@ pub fn open(settings: EngineSettings, context: EngineContext) -> Result<OpenedEn
         let path = settings.dir.join("state");
         return Err(QueueError::Corrupt { path, reason: "it is missing, and the log begins later" });
     }
-    let nothing = Positions { messages_from: Position(1), edits_from: Position(1) };
-    let (mut state, positions) = stored.unwrap_or_else(|| (QueueState::new(), nothing));
+    let (mut state, positions) = stored.unwrap_or_else(empty_state);
     // Directory entries from the previous run may not have been synced.
     disk.sync_dir(&settings.dir).map_err(QueueError::disk("sync", &settings.dir))?;
-    let mut entries = 0;
-    let mut lost_entries = 0;
-    let mut reader = wal.replay(positions.messages_from);
-    loop {
-        match reader.next() {
-            Ok(Some(entry)) => {
-                entries += 1;
-                lost_entries += u64::from(!replay(&mut state, entry, positions));
-            }
-            Ok(None) => break,
-            Err(WalError::Lost { first, last, .. }) => lost_entries += last.0 - first.0 + 1,
-            Err(error) => return Err(QueueError::Log(error)),
-        }
-    }
-    drop(reader);
+    let Replayed { entries, lost_entries } = replay_log(&wal, &mut state, positions)?;
     wal.end_replay().map_err(QueueError::Log)?;
     let damaged_parts = compare_parts(&state, disk.as_ref(), &parts_dir)?;
     let mut memory = budget.try_reserve(0).expect("zero bytes fit into any budget");
@@ -131,6 +117,53 @@ pub fn open(settings: EngineSettings, context: EngineContext) -> Result<OpenedEn
     let report = OpenReport { recovery, entries, lost_entries, damaged_parts };
     let engine = Engine { shared: Arc::new(shared) };
     Ok(OpenedEngine { engine, wal_writer: writer, segment_preparer: preparer, report })
+}
+
+/// Reads the topics of the queue in `dir` without changing it. Its log is copied into the directory `scratch` for that. The queue may be
+/// running, but must not make a checkpoint meanwhile.
+///
+/// # Errors
+/// As [`open`].
+pub fn read_topics(
+    disk: &Arc<dyn Disk>,
+    clock: Arc<dyn Clock>,
+    dir: &Path,
+    scratch: &Path,
+) -> Result<Vec<TopicView>, QueueError> {
+    let (mut state, positions) = state_file::read(disk.as_ref(), dir)?.unwrap_or_else(empty_state);
+    let copy = EngineSettings::new(scratch).wal;
+    wal::copy(disk, &EngineSettings::new(dir).wal.dir, &copy.dir).map_err(QueueError::Log)?;
+    let opened = wal::open(disk.clone(), copy, 0).map_err(QueueError::Log)?;
+    replay_log(&opened.wal, &mut state, positions)?;
+    let now = Clocks::resume(clock, state.clocks).now();
+    Ok(state.estimated_views(now))
+}
+
+fn empty_state() -> (QueueState, Positions) {
+    (QueueState::new(), Positions { messages_from: Position(1), edits_from: Position(1) })
+}
+
+/// The entries of a replay.
+#[derive(Default)]
+struct Replayed {
+    entries: u64,
+    lost_entries: u64,
+}
+
+fn replay_log(wal: &Wal, state: &mut QueueState, positions: Positions) -> Result<Replayed, QueueError> {
+    let mut replayed = Replayed::default();
+    let mut reader = wal.replay(positions.messages_from);
+    loop {
+        match reader.next() {
+            Ok(Some(entry)) => {
+                replayed.entries += 1;
+                replayed.lost_entries += u64::from(!replay(state, entry, positions));
+            }
+            Ok(None) => return Ok(replayed),
+            Err(WalError::Lost { first, last, .. }) => replayed.lost_entries += last.0 - first.0 + 1,
+            Err(error) => return Err(QueueError::Log(error)),
+        }
+    }
 }
 
 /// Applies an entry unless the state already has it; `false` when it cannot be decoded.

@@ -4,9 +4,12 @@
 //! message that cannot be handed out yet, since it is delayed or another one with its key is in flight, is noted as open,
 //! or deferred when many are open ([`deferring`]). Either way the cursor moves on.
 //!
+//! [`keys`] decides which message has to wait for another one.
+//!
 //! Messages may become due as fast as they are taken, so after a long run of them new messages get every second turn.
 
 mod deferring;
+mod keys;
 
 use crate::QueueError;
 use crate::clocks::Now;
@@ -20,10 +23,11 @@ use crate::limits::{
 use crate::message::Message;
 use crate::open_message::{DeadReason, OpenMessage, OpenState};
 use crate::receipt::Receipt;
-use crate::settings::SubscriptionSettings;
+use crate::settings::{KeyOrdering, SubscriptionSettings};
 use crate::state::{Next, QueueState};
 use crate::subscription::Subscription;
 use basics::Timestamp;
+use keys::Runs;
 use std::time::Duration;
 
 /// The parameters of a pull.
@@ -157,7 +161,12 @@ impl Engine {
         let mut state = self.shared.lock();
         let known = state.subscriptions.get(&subscription.0).ok_or_else(gone)?;
         let lease_until = now.steady.saturating_add(request.lease.unwrap_or(known.settings.lease));
+        let Some(request) = within_limits(request, known, now) else {
+            return Ok(PullBatch::Nothing { next_due: known.next_timer(now).map(|due| due.after(now)) });
+        };
         let mut selection = Selection {
+            ordering: known.settings.consumer.ordering,
+            runs: Runs::default(),
             id: subscription.0,
             run_id: self.shared.run_id,
             topic: known.topic,
@@ -190,6 +199,20 @@ impl Engine {
     }
 }
 
+/// Lowers a request to what the subscription may still have in flight; `None` if that is nothing.
+fn within_limits(mut request: PullRequest, subscription: &Subscription, now: Now) -> Option<PullRequest> {
+    let limits = &subscription.settings.consumer;
+    if limits.in_flight_max.is_none() && limits.in_flight_bytes_max.is_none() {
+        return Some(request);
+    }
+    let in_flight = subscription.in_flight(now);
+    let free_count = limits.in_flight_max.map_or(usize::MAX, usize::from).saturating_sub(in_flight.count);
+    let free_bytes = limits.in_flight_bytes_max.unwrap_or(u64::MAX).saturating_sub(in_flight.bytes);
+    request.messages_max = request.messages_max.min(free_count);
+    request.bytes_max = request.bytes_max.min(free_bytes);
+    (free_count > 0 && free_bytes > 0).then_some(request)
+}
+
 fn gone() -> QueueError {
     QueueError::NoSubscription("it was deleted".to_owned())
 }
@@ -207,6 +230,8 @@ struct Selection<'s> {
     run_id: u64,
     topic: u32,
     request: PullRequest,
+    ordering: KeyOrdering,
+    runs: Runs,
     now: Now,
     lease_until: Timestamp,
     /// Open messages of all tenants.
@@ -263,6 +288,10 @@ impl Selection<'_> {
             self.set_due_streak(0);
             return Ok(0);
         }
+        if let Some(key) = self.runs.growing.pop_front() {
+            return self.continue_run(key).map(|()| 0);
+        }
+        let subscription = self.view()?;
         // In order while there is room, which needs no search.
         let first_blocked = subscription.deferred(Cause::Blocked).within(0..=u64::MAX).next();
         if let Some(sequence) = first_blocked
@@ -351,13 +380,17 @@ impl Selection<'_> {
     fn hand_out_again(&mut self, message: Message) {
         let sequence = message.sequence();
         let now = self.now;
+        let Some(open) = self.view().ok().and_then(|subscription| subscription.get(sequence).cloned()) else { return };
+        let is_blocked = self.is_blocked(sequence, &open);
         let Some(subscription) = self.subscription() else { return };
-        let Some(open) = subscription.get(sequence).cloned() else { return };
         if open.expires.is_some_and(|until| until.is_past(now)) {
             subscription.counts.expired += 1;
             self.settle(sequence, open.key);
-        } else if is_blocked(subscription, sequence, &open) {
+        } else if is_blocked {
+            let key = open.key;
             self.block(&message, open);
+            // It may have been the last message of a run to hold the key.
+            release_key(&mut self.changes, key);
         } else if open.attempts >= subscription.settings.attempts_max {
             subscription.counts.dead_lettered += 1;
             let key = open.key;
@@ -391,10 +424,10 @@ impl Selection<'_> {
         if !is_wanted {
             return steps;
         }
-        let open = OpenMessage::new(&message);
+        let open = self.opened(&message);
         if !open.due().is_past(now) {
             self.delay(&message, open);
-        } else if is_blocked(subscription, sequence, &open) {
+        } else if self.is_blocked(sequence, &open) {
             self.block(&message, open);
         } else {
             self.hand_out(message, open);
@@ -433,6 +466,7 @@ impl Selection<'_> {
             lease_until: now.shown(leased.due),
             expires_in: leased.expires.map(|until| until.after(now)),
         });
+        self.note_run(sequence, &leased);
         self.note(sequence, leased);
     }
 
@@ -444,13 +478,6 @@ impl Selection<'_> {
         self.changes.settle(sequence);
         release_key(&mut self.changes, key);
     }
-}
-
-/// Tells whether a message has to wait for another one with its key. One that was handed out before has passed those
-/// that are deferred.
-fn is_blocked(subscription: &Subscription, sequence: u64, open: &OpenMessage) -> bool {
-    subscription.is_key_busy(open.key, sequence)
-        || (open.deliveries == 0 && subscription.backlog(open.key).first < sequence)
 }
 
 /// Releases the next message with a key, when no other one holds it.

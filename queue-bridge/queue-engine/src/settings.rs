@@ -2,7 +2,9 @@
 
 use crate::QueueError;
 use crate::filter::Filter;
-use crate::limits::{DEFINITION_BYTES, LEASE_MAX, NOTE_BYTES_MAX, SEAL_BYTES, TABLE_BYTES_MAX};
+use crate::limits::{
+    DEFINITION_BYTES, IN_FLIGHT_BYTES_MIN, IN_FLIGHT_MAX, LEASE_MAX, NOTE_BYTES_MAX, SEAL_BYTES, TABLE_BYTES_MAX,
+};
 use basics::GIB;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -83,18 +85,18 @@ pub struct SubscriptionSettings {
     pub dead_bytes_max: u64,
     /// A note that the API stores here; the engine does not read it.
     pub note: String,
-    /// How it consumes from a broker. The embedded queue supports only the defaults, and does not store them.
+    /// How its messages are leased, and what it consumes at a broker.
     pub consumer: ConsumerSettings,
 }
 
-/// How a subscription consumes from a broker.
+/// How the messages of a subscription are leased, and what it consumes at a broker.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ConsumerSettings {
     /// What ordering keys mean to it.
     pub ordering: KeyOrdering,
-    /// How many messages may be leased at once; `None` for the replica's prefetch.
+    /// How many messages may be leased at once; `None` for the backend's limit.
     pub in_flight_max: Option<u16>,
-    /// Memory for its fetched messages; `None` for the default.
+    /// The bytes of its leased messages, or at a broker of its fetched ones; `None` for the backend's limit.
     pub in_flight_bytes_max: Option<u64>,
     /// The name of its Kafka group or RabbitMQ queue; `None` to derive it from the subscription's name.
     pub source: Option<String>,
@@ -147,6 +149,15 @@ impl SubscriptionSettings {
         }
         if self.note.len() > NOTE_BYTES_MAX {
             return refuse("the settings of this subscription are too long");
+        }
+        if self.consumer.in_flight_max.is_some_and(|count| !(1..=IN_FLIGHT_MAX).contains(&count)) {
+            return refuse(&format!("max_in_flight must be from 1 to {IN_FLIGHT_MAX}"));
+        }
+        if self.consumer.in_flight_bytes_max.is_some_and(|bytes| bytes < IN_FLIGHT_BYTES_MIN) {
+            return refuse(&format!("max_in_flight_bytes must be at least {IN_FLIGHT_BYTES_MIN}"));
+        }
+        if self.consumer.ordering == KeyOrdering::Runs && !self.note.is_empty() {
+            return refuse("a webhook gets one message in each request, so its ordering cannot be `runs`");
         }
         self.filter.as_ref().map_or(Ok(()), Filter::check)
     }

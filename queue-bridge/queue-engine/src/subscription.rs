@@ -14,7 +14,7 @@ use crate::name::Name;
 use crate::open_message::{AT_ONCE, OpenMessage, OpenState};
 use crate::settings::SubscriptionSettings;
 use basics::{TenantName, Timestamp};
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 /// What happened to its messages since the start.
@@ -74,17 +74,51 @@ pub(crate) struct Alive {
     due: Timers,
     /// Those that expire, by when.
     expiring: Timers,
-    /// Which message holds a key.
-    busy: HashMap<u64, u64>,
+    /// The messages that hold a key, by key. Only the messages of a run share one.
+    holders: BTreeSet<(u64, u64)>,
     /// Messages that wait for the one before them, by key.
     blocked: BTreeSet<(u64, u64)>,
-    leased: usize,
+    leased: InFlight,
     deferred_delayed: DeferredMessages,
     deferred_blocked: DeferredMessages,
     /// By key; none is empty.
     backlogs: BTreeMap<u64, Backlog>,
     /// The first sequence and the key of each backlog whose key no message holds.
     free_backlogs: BTreeSet<(u64, u64)>,
+}
+
+impl Alive {
+    fn is_held(&self, key: u64) -> bool {
+        with_key(&self.holders, key, 0).next().is_some()
+    }
+}
+
+/// The sequences that an index has for a key, from `first` on.
+fn with_key(index: &BTreeSet<(u64, u64)>, key: u64, first: u64) -> impl Iterator<Item = u64> {
+    index.range((key, first)..=(key, u64::MAX)).map(|(_, sequence)| *sequence)
+}
+
+/// Leased messages.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct InFlight {
+    pub(crate) count: usize,
+    pub(crate) bytes: u64,
+}
+
+impl InFlight {
+    fn add(&mut self, message: &OpenMessage) {
+        if message.state == OpenState::Leased {
+            self.count += 1;
+            self.bytes += u64::from(message.bytes);
+        }
+    }
+
+    fn remove(&mut self, message: &OpenMessage) {
+        if message.state == OpenState::Leased {
+            self.count -= 1;
+            self.bytes -= u64::from(message.bytes);
+        }
+    }
 }
 
 #[derive(Debug, Default)]
@@ -164,7 +198,7 @@ impl Subscription {
         }
         if !backlog.is_empty() {
             alive.backlogs.insert(key, backlog);
-            if !alive.busy.contains_key(&key) {
+            if !alive.is_held(key) {
                 alive.free_backlogs.insert((backlog.first, key));
             }
         }
@@ -223,14 +257,18 @@ impl Subscription {
 
     /// Messages leased to consumers. Those with an expired lease wait for the next pull, though they are still marked
     /// as leased.
-    pub(crate) fn leased_count(&self, now: Now) -> usize {
-        let ended = past(&self.alive.due, now).filter(|(_, sequence)| self.is_marked_leased(*sequence)).count();
-        self.alive.leased - ended
+    pub(crate) fn in_flight(&self, now: Now) -> InFlight {
+        let mut in_flight = self.alive.leased;
+        for (_, sequence) in past(&self.alive.due, now) {
+            in_flight.remove(&self.alive.messages[&sequence]);
+        }
+        in_flight
     }
 
-    /// Whether a message is marked as leased, even if its lease has ended.
-    fn is_marked_leased(&self, sequence: u64) -> bool {
-        self.get(sequence).is_some_and(|open| open.state == OpenState::Leased)
+    /// When the next lease or pause ends.
+    pub(crate) fn next_timer(&self, now: Now) -> Option<Moment> {
+        let later = self.alive.due.range((Moment::Steady(now.steady), u64::MAX)..(Moment::Wall(Timestamp::MIN), 0));
+        later.map(|(at, _)| *at).next()
     }
 
     /// Records the state of a message.
@@ -248,9 +286,9 @@ impl Subscription {
         } else {
             alive.due.insert((message.due(), sequence));
         }
-        alive.leased += usize::from(message.state == OpenState::Leased);
+        alive.leased.add(&message);
         if message.holds_key() {
-            alive.busy.insert(message.key, sequence);
+            alive.holders.insert((message.key, sequence));
             if let Some(backlog) = alive.backlogs.get(&message.key) {
                 alive.free_backlogs.remove(&(backlog.first, message.key));
             }
@@ -272,9 +310,8 @@ impl Subscription {
         } else {
             alive.due.remove(&(message.due(), sequence));
         }
-        alive.leased -= usize::from(message.state == OpenState::Leased);
-        if message.holds_key() && alive.busy.get(&message.key) == Some(&sequence) {
-            alive.busy.remove(&message.key);
+        alive.leased.remove(&message);
+        if message.holds_key() && alive.holders.remove(&(message.key, sequence)) && !alive.is_held(message.key) {
             alive.free_backlogs.extend(alive.backlogs.get(&message.key).map(|backlog| (backlog.first, message.key)));
         }
         if let Some(at) = message.expires {
@@ -315,7 +352,7 @@ impl Subscription {
     }
 
     /// Whether a message is open and has no running lease.
-    fn is_unleased(&self, now: Now, sequence: u64) -> bool {
+    pub(crate) fn is_unleased(&self, now: Now, sequence: u64) -> bool {
         let open = self.alive.messages.get(&sequence);
         open.is_some_and(|open| open.state != OpenState::Leased || open.due().is_past(now))
     }
@@ -340,19 +377,24 @@ impl Subscription {
         excess.take(count_max).collect()
     }
 
-    /// Tells whether another message holds the key.
-    pub(crate) fn is_key_busy(&self, key: u64, sequence: u64) -> bool {
-        key != 0 && self.alive.busy.get(&key).is_some_and(|holder| *holder != sequence)
+    /// The messages that hold a key, from the sequence `first` on.
+    pub(crate) fn holders(&self, key: u64, first: u64) -> impl Iterator<Item = u64> {
+        with_key(&self.alive.holders, key, first)
+    }
+
+    /// The first open message that waits for a key.
+    pub(crate) fn first_blocked(&self, key: u64) -> Option<u64> {
+        with_key(&self.alive.blocked, key, 0).next()
     }
 
     /// The first message that waits for this key, as it is once it is released; `None` while another one holds the key.
     pub(crate) fn released(&self, key: u64) -> Option<(u64, OpenMessage)> {
-        if key == 0 || self.is_key_busy(key, 0) {
+        if key == 0 || self.alive.is_held(key) {
             return None;
         }
-        let (_, sequence) = self.alive.blocked.range((key, 0)..=(key, u64::MAX)).next()?;
-        let open = self.alive.messages.get(sequence)?.clone();
-        Some((*sequence, OpenMessage { state: OpenState::Waiting, due: AT_ONCE, ..open }))
+        let sequence = self.first_blocked(key)?;
+        let open = self.alive.messages.get(&sequence)?.clone();
+        Some((sequence, OpenMessage { state: OpenState::Waiting, due: AT_ONCE, ..open }))
     }
 
     /// Moves the cursor and forgets everything but dead letters; gives what was forgotten.

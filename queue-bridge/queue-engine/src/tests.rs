@@ -7,5 +7,6 @@ mod crashes;
 mod deferred;
 mod harness;
 mod maintenance;
+mod ordering;
 mod receipts;
 mod tenants;

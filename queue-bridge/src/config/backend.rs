@@ -1,6 +1,7 @@
 //! The section `queue.backend` of the configuration file.
 
 use basics::Clock;
+use queue_backend::BackendKind;
 use queue_broker::{Broker, BrokerContext, Installation, Losses};
 use queue_kafka::KafkaSettings;
 use queue_rabbitmq::{Endpoints, RabbitMq};
@@ -26,7 +27,8 @@ pub struct BackendConfig {
     /// A name that separates these replicas from other installations on the same broker: lower-case letters, digits and
     /// hyphens. Subscriptions, dead letters and delayed messages belong to the name, so choose it before the first start.
     pub installation: Option<String>,
-    /// Create a missing topic or subscription at its first publish or pull. If false, those get 404, and only PUT creates them.
+    /// Create a missing topic or subscription at its first publish or pull. If false, those get 404, and only queue.topics_file
+    /// and PUT create them.
     pub auto_create: bool,
     /// How many unsettled messages of one subscription are fetched from the broker, unless its max_in_flight is higher.
     /// Use the same value on all replicas.
@@ -139,6 +141,15 @@ impl BackendConfig {
         }
     }
 
+    /// The backend that the URL names.
+    pub(crate) fn kind(&self) -> BackendKind {
+        match &self.url {
+            None => BackendKind::Embedded,
+            Some(url) if url.starts_with("kafka:") => BackendKind::Kafka,
+            Some(_) => BackendKind::RabbitMq,
+        }
+    }
+
     pub(crate) fn context(&self, clock: Arc<dyn Clock>) -> Result<BrokerContext, String> {
         Ok(BrokerContext {
             installation: self.installation()?,
@@ -155,10 +166,6 @@ impl BackendConfig {
     pub(super) fn check(&self, check: &mut Check<'_>) {
         if let Err(error) = self.installation() {
             check.refuse(&["queue.backend.installation"], error, "a name such as shop-prod");
-        }
-        if self.url.is_none() && !self.auto_create {
-            let message = "the embedded queue always creates topics at their first use";
-            check.refuse(&["queue.backend.auto_create"], message, "a queue.backend.url beside it");
         }
         if let Some(file) = &self.ca_file {
             check.require_readable("queue.backend.ca_file", file);

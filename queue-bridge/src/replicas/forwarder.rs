@@ -1,6 +1,6 @@
 //! Passes a request on to the owner of its subscription, and follows the subscription when its owner ends.
 
-use super::{CONSUMER_HEADER, TENANT_HEADER, TOKEN_HEADER};
+use super::{CALLER_HEADER, CONSUMER_HEADER, PROOF_HEADER, TENANT_HEADER, TOKEN_HEADER};
 use crate::api_error::ApiError;
 use crate::body;
 use crate::consumers::ConsumerId;
@@ -15,6 +15,7 @@ use futures_util::future::try_join_all;
 use http::{HeaderValue, Method, Request, Response, StatusCode, header};
 use http_body_util::{BodyExt, Full};
 use parking_lot::Mutex;
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use queue_backend::{Owner, QueueBackend, ReplicaAddress};
 use queue_engine::{SubscriptionRef, SubscriptionView, TopicView};
 use rustls::pki_types::CertificateDer;
@@ -23,7 +24,7 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use service::http_client::{HttpClient, Incoming};
 use service::openapi::JSON;
-use service::{Body, BoxError, Caller, Registry, ResponseBody, Scope, full};
+use service::{Body, BoxError, Caller, Proof, Registry, ResponseBody, Scope, full};
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -54,12 +55,13 @@ pub(crate) enum RouteDecision {
     Forwarded(Response<ResponseBody>),
 }
 
-/// A request without its sender.
+/// A request for the owner.
 struct Call<'c> {
     of: SubscriptionRef<'c>,
     method: Method,
     target: &'c str,
     body: Bytes,
+    caller: Option<&'c Caller>,
     /// The [`ConsumerId`] of the caller, as JSON.
     consumer: Option<HeaderValue>,
 }
@@ -84,7 +86,8 @@ impl Forwarder {
         let target = parts.uri.path_and_query().map_or("", |target| target.as_str());
         let consumer = parts.extensions.get::<Caller>().map(|caller| ConsumerId::new(caller, &parts.headers));
         let consumer = consumer.and_then(|id| HeaderValue::from_bytes(&serde_json::to_vec(&id).ok()?).ok());
-        let call = Call { of, method: parts.method.clone(), target, body: whole.bytes.clone(), consumer };
+        let caller = parts.extensions.get::<Caller>();
+        let call = Call { of, method: parts.method.clone(), target, body: whole.bytes.clone(), caller, consumer };
         let Some(response) = self.call_owner(&call).await? else {
             return Ok(RouteDecision::Here(Request::from_parts(parts, Body::new(Full::new(whole.bytes)))));
         };
@@ -130,7 +133,14 @@ impl Forwarder {
         }
         let target = format!("{TOPICS}{}/subscriptions/{}", of.topic, of.subscription);
         let Some(response) = self
-            .call_owner(&Call { of, method: Method::GET, target: &target, body: Bytes::new(), consumer: None })
+            .call_owner(&Call {
+                of,
+                method: Method::GET,
+                target: &target,
+                body: Bytes::new(),
+                caller: None,
+                consumer: None,
+            })
             .await?
         else {
             let view = self.backend.subscription(of).await?;
@@ -199,13 +209,22 @@ impl Forwarder {
     }
 
     async fn send(&self, owner: &ReplicaAddress, call: &Call<'_>) -> Result<Response<Incoming>, String> {
-        let request = Request::builder()
+        let mut request = Request::builder()
             .method(call.method.clone())
             .uri(format!("https://{}{}", owner.authority, call.target))
             .header(TOKEN_HEADER, owner.token.expose())
             .header(TENANT_HEADER, call.of.tenant.as_str())
-            .header(CONSUMER_HEADER, call.consumer.clone().unwrap_or(HeaderValue::from_static("")))
-            .body(Full::new(call.body.clone()));
+            .header(CONSUMER_HEADER, call.consumer.clone().unwrap_or(HeaderValue::from_static("")));
+        if let Some(caller) = call.caller {
+            request = request.header(CALLER_HEADER, utf8_percent_encode(&caller.name, NON_ALPHANUMERIC).to_string());
+            let proof = match caller.proof {
+                Proof::Own => "own",
+                Proof::Session => "session",
+                Proof::None | Proof::Token | Proof::Certificate => "token",
+            };
+            request = request.header(PROOF_HEADER, proof);
+        }
+        let request = request.body(Full::new(call.body.clone()));
         let response =
             self.client(owner)?.request(request.map_err(|error| error.to_string())?).await.map_err(|error| {
                 if error.is_connect() {

@@ -1,6 +1,7 @@
 //! A request in SQS's protocol: reads its parameters, calls the API on behalf of its sender, and writes its response.
 
 use super::error::{CONTENT_TYPE, ErrorKind, SqsError};
+use super::misses::Misses;
 use super::queue_name::ACCOUNT;
 use crate::api_state::ApiState;
 use crate::body::{self, WholeBody};
@@ -37,6 +38,12 @@ impl<'c> Call<'c> {
 
     pub(super) fn headers(&self) -> &HeaderMap {
         &self.parts.headers
+    }
+
+    /// The look-ups that have failed, if the caller is Spring Cloud AWS.
+    pub(super) fn misses_of_spring(&self) -> Option<&Misses> {
+        let agent = self.parts.headers.get(header::USER_AGENT)?.to_str().ok()?;
+        agent.contains("spring-cloud-aws").then_some(&self.api.misses)
     }
 
     /// The URL of a queue, at the address that the caller has used. An SDK may send its next request there.

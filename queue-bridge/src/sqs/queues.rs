@@ -1,11 +1,12 @@
 //! The actions on whole queues: create, look up, list, get and set attributes, purge and delete.
 //!
-//! The default queue of a topic exists as soon as the topic does. Its subscription is created by what only a consumer does: a
-//! receive, a purge, or a setting. Publishers look up and create queues too, and would otherwise fill one that nobody reads.
+//! The default queue of a topic exists as soon as the topic does. Its subscription is created by `CreateQueue`, a receive, a purge or a
+//! setting. A look-up creates none, because publishers make one too; see [`super::misses`].
 
 use super::call::{Call, short_response};
 use super::error::{ErrorKind, SqsError, required, within};
 use super::queue_name::{ACCOUNT, DEFAULT_SUBSCRIPTION, QueueName};
+use crate::access::Right;
 use crate::limits::{SQS_MESSAGE_BYTES_MAX, SQS_QUEUES_MAX, SQS_VISIBILITY_SECONDS_MAX};
 use crate::subscription_json::SubscriptionBody;
 use crate::topics::{TopicBody, Topics};
@@ -45,16 +46,32 @@ pub(super) async fn create(call: &Call<'_>, parameters: Parameters) -> Result<Re
     }
     let settings = settings(&queue, parameters.attributes.unwrap_or_default())?;
     check_unambiguous(call, &queue).await?;
-    let path = if queue.is_default() && settings.is_empty() { queue.topic_path() } else { queue.subscription_path("") };
+    let is_for_topic = queue.is_default() && settings.is_empty() && is_of_publisher(call, &queue);
+    let path = if is_for_topic { queue.topic_path() } else { queue.subscription_path("") };
     call.api_bytes(Method::PUT, &path, &Value::Object(settings)).await?;
     Ok(short_response(&json!({ "QueueUrl": call.queue_url(&queue.text) })))
+}
+
+/// Tells whether the caller of `CreateQueue` may only want to send.
+fn is_of_publisher(call: &Call<'_>, queue: &QueueName) -> bool {
+    let state = call.state();
+    call.misses_of_spring()
+        .is_some_and(|misses| misses.take(&call.caller.tenant, &queue.topic, state.clock.monotonic()))
+        || !state.services.allows(call.caller, Right::Consume, &queue.topic, Some(&queue.subscription))
 }
 
 /// `GetQueueUrl`.
 pub(super) async fn url(call: &Call<'_>, parameters: Parameters) -> Result<Response, SqsError> {
     let queue = QueueName::parse(required(parameters.queue_name, "QueueName")?)?;
     check_unambiguous(call, &queue).await?;
-    find(call, &queue).await?;
+    let found = find(call, &queue).await;
+    if let Some(misses) = call.misses_of_spring()
+        && queue.is_default()
+        && found.as_ref().is_err_and(SqsError::is_missing_queue)
+    {
+        misses.note(&call.caller.tenant, &queue.topic, call.state().clock.monotonic());
+    }
+    found?;
     Ok(short_response(&json!({ "QueueUrl": call.queue_url(&queue.text) })))
 }
 
@@ -126,6 +143,7 @@ pub(super) async fn set_attributes(call: &Call<'_>, parameters: Parameters) -> R
 /// `PurgeQueue`.
 pub(super) async fn purge(call: &Call<'_>, parameters: Parameters) -> Result<Response, SqsError> {
     let queue = QueueName::from_url(parameters.queue_url)?;
+    call.state().services.require(call.caller, Right::Administer, &queue.topic, Some(&queue.subscription))?;
     let (_, subscription) = find(call, &queue).await?;
     if subscription.is_none() {
         call.api_bytes(Method::PUT, &queue.subscription_path(""), &Value::Null).await?;
@@ -137,6 +155,8 @@ pub(super) async fn purge(call: &Call<'_>, parameters: Parameters) -> Result<Res
 /// `DeleteQueue`. Deleting the default queue also deletes its topic, unless that has other subscriptions.
 pub(super) async fn delete(call: &Call<'_>, parameters: Parameters) -> Result<Response, SqsError> {
     let queue = QueueName::from_url(parameters.queue_url)?;
+    let services = &call.state().services;
+    services.require(call.caller, Right::Administer, &queue.topic, Some(&queue.subscription))?;
     let (topic, subscription) = find(call, &queue).await?;
     if let Some(subscription) = subscription {
         if subscription.dead_letters > 0 {
@@ -147,7 +167,10 @@ pub(super) async fn delete(call: &Call<'_>, parameters: Parameters) -> Result<Re
         }
         call.api_bytes(Method::DELETE, &queue.subscription_path(""), &Value::Null).await?;
     }
-    if queue.is_default() && topic.subscriptions.is_empty() {
+    if queue.is_default()
+        && topic.subscriptions.is_empty()
+        && services.allows(call.caller, Right::Administer, &queue.topic, None)
+    {
         call.api_bytes(Method::DELETE, &queue.topic_path(), &Value::Null).await?;
     }
     Ok(short_response(&json!({})))
@@ -156,6 +179,7 @@ pub(super) async fn delete(call: &Call<'_>, parameters: Parameters) -> Result<Re
 /// The topic of an existing queue with its other subscriptions, and the queue's own if that has been created.
 async fn find(call: &Call<'_>, queue: &QueueName) -> Result<(TopicBody, Option<SubscriptionBody>), SqsError> {
     let missing = || SqsError::new(ErrorKind::QueueDoesNotExist, format!("the queue {} does not exist", queue.text));
+    call.state().declared().await?;
     let found: Result<TopicBody, SqsError> = call.api(Method::GET, &queue.topic_path(), &Value::Null).await;
     let mut topic = found.map_err(|error| if error.is_missing_queue() { missing() } else { error })?;
     let index = topic.subscriptions.iter().position(|subscription| subscription.name == queue.subscription.as_str());

@@ -7,6 +7,7 @@ use super::error::{ErrorKind, SqsError, required, within};
 use super::queue_name::QueueName;
 use super::queues::check_unambiguous;
 use super::trace_header::{self, PYTHON_ATTRIBUTE, SYSTEM_ATTRIBUTE};
+use crate::access::Right;
 use crate::api_error::ApiError;
 use crate::body::{self, WholeBody};
 use crate::limits::{SQS_DELAY_SECONDS_MAX, SQS_MESSAGE_BYTES_MAX, SQS_SEND_BYTES_MAX};
@@ -119,6 +120,7 @@ async fn publish(
     queue: &QueueName,
     entries: Vec<Result<Prepared, SqsError>>,
 ) -> Result<Vec<Result<Value, SqsError>>, SqsError> {
+    call.state().services.require(call.caller, Right::Publish, &queue.topic, None)?;
     check_unambiguous(call, queue).await?;
     let mut messages: Vec<NewMessage> = Vec::new();
     let mut results: Vec<Result<Value, SqsError>> = Vec::new();

@@ -1,6 +1,9 @@
 //! What every backend must do alike. With a broker, each request goes to the next of three replicas.
 
 use super::deployment::{Backend, Case, Client, Cluster, cases, metric, payloads, run_cases, start_replicas};
+use super::sequences::{
+    random_operations_end_as_the_model_says, random_operations_without_ordering_end_as_the_model_says,
+};
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpListener;
@@ -26,6 +29,12 @@ pub(super) const CONTRACT: &[Case] = cases![
     failed_attempts_end_in_a_dead_letter_that_can_be_redriven,
     dead_letters_are_paged_selected_and_deleted,
     messages_of_one_key_keep_their_order_through_retries,
+    a_pull_takes_runs_of_a_key_or_ignores_keys,
+    a_subscription_limits_its_messages_in_flight,
+    names_that_a_broker_would_join_are_refused,
+    earlier_messages_reach_a_further_subscription_or_are_refused,
+    random_operations_end_as_the_model_says,
+    random_operations_without_ordering_end_as_the_model_says,
     an_expired_message_is_not_delivered,
     many_consumers_process_each_message_once,
     a_backlog_larger_than_the_prefetch_waits_for_a_slow_consumer,
@@ -335,6 +344,68 @@ fn messages_of_one_key_keep_their_order_through_retries(client: &Client) {
         client.try_settle(&heads, &json!({ "action": if number == 5 { "reject" } else { "ack" } }));
     }
     client.expect_counts([0, 0, 4]);
+}
+
+fn a_pull_takes_runs_of_a_key_or_ignores_keys(client: &Client) {
+    let count = 150;
+    assert_eq!(client.subscribe(&json!({ "ordering": "runs" }))["ordering"], "runs");
+    client.call("PUT", "/subscriptions/audit", &json!({ "ordering": "none" }));
+    client.publish_batch((0..count).map(|number| json!({ "data": number, "ordering_key": (number % 3).to_string() })));
+    client.take_from("audit", count);
+    let mut numbers = Vec::new();
+    let mut pull_count = 0;
+    while numbers.len() < count {
+        let run = client.pull_with("billing", &json!({ "max_messages": 1_000, "wait_ms": 5_000 }));
+        client.ack(&run);
+        numbers.extend(run.iter().map(|message| message["data"].as_u64().unwrap()));
+        pull_count += 1;
+        assert!(pull_count < count / 6);
+    }
+    assert!((0..3).all(|key| numbers.iter().filter(|number| *number % 3 == key).is_sorted()), "{numbers:?}");
+}
+
+fn a_subscription_limits_its_messages_in_flight(client: &Client) {
+    assert_eq!(client.subscribe(&json!({ "max_in_flight": 3 }))["max_in_flight"], 3);
+    client.publish_batch((0..9).map(|number| json!({ "data": number })));
+    let first = client.take(3);
+    client.expect_none();
+    client.ack(&first[..1]);
+    client.take_one();
+    client.expect_none();
+    client.subscribe(&json!({ "max_in_flight": 5 }));
+    client.take(2);
+    client.expect_counts([8, 5, 0]);
+    for wrong in [r#"{"max_in_flight": 0}"#, r#"{"max_in_flight_bytes": 9}"#, r#"{"ordering": "fifo"}"#] {
+        let response = client.request("PUT", "/subscriptions/billing", &[], wrong.as_bytes());
+        assert!(
+            response.status == 400 && response.text().contains(wrong.split('"').nth(1).unwrap()),
+            "{}",
+            response.text()
+        );
+    }
+}
+
+fn names_that_a_broker_would_join_are_refused(client: &Client) {
+    client.call("PUT", "/subscriptions/eu.billing", &json!({}));
+    let other = Client::new(&client.addresses, &format!("{}.eu", client.topic));
+    for (method, path) in [("PUT", "/subscriptions/billing"), ("POST", "/subscriptions/billing/pull")] {
+        let response = other.request(method, path, &[], &[]);
+        assert!(response.status == 400 && response.text().contains("choose another name"), "{}", response.text());
+    }
+}
+
+fn earlier_messages_reach_a_further_subscription_or_are_refused(client: &Client) {
+    client.subscribe(&json!({ "start": "earliest" }));
+    client.call("PUT", "/subscriptions/early", &json!({ "start": "earliest" }));
+    client.publish(&[], "before");
+    client.take_one();
+    let response = client.request("PUT", "/subscriptions/late", &[], br#"{"start": "earliest"}"#);
+    if client.backend == Backend::RabbitMq {
+        assert!(response.status == 400 && response.text().contains("does not support earlier"), "{}", response.text());
+    } else {
+        assert_eq!(payloads(&client.take_from("late", 1)), ["before"]);
+    }
+    client.call("PUT", "/subscriptions/early", &json!({ "start": "earliest" }));
 }
 
 fn an_expired_message_is_not_delivered(client: &Client) {

@@ -11,6 +11,7 @@ pub(super) const SQS: &[Case] = cases![
     sqs_delays_hides_and_repeats_a_message,
     sqs_keeps_the_order_of_a_group_and_drops_duplicates,
     sqs_fans_out_and_shares_topics_with_the_api,
+    sqs_keeps_the_messages_of_a_created_queue_beside_its_siblings,
     sqs_carries_a_trace_in_all_its_forms,
     sqs_creates_changes_purges_and_deletes_queues,
 ];
@@ -148,7 +149,6 @@ fn sqs_fans_out_and_shares_topics_with_the_api(client: &Client) {
     let [topic, mail] = [Queue(client, ""), Queue(client, ".mail")];
     client.subscribe(&json!({}));
     mail.call("CreateQueue", json!({}));
-    topic.call("CreateQueue", json!({}));
     topic.call("GetQueueUrl", json!({}));
     let attributes = json!({ "contentType": { "DataType": "String", "StringValue": "application/json" } });
     topic.call("SendMessage", json!({ "MessageBody": "{\"order\": 7}", "MessageAttributes": attributes }));
@@ -161,6 +161,16 @@ fn sqs_fans_out_and_shares_topics_with_the_api(client: &Client) {
     let binary = mail.take_one();
     assert_eq!(binary["Body"], "AJ+Slg==");
     assert_eq!(binary["MessageAttributes"]["outrigger.body-encoding"]["StringValue"], "base64");
+}
+
+fn sqs_keeps_the_messages_of_a_created_queue_beside_its_siblings(client: &Client) {
+    let [bare, audit] = [Queue(client, ""), Queue(client, ".audit")];
+    assert!(bare.try_call("GetQueueUrl", &[], json!({})).is_err());
+    for queue in [&bare, &audit] {
+        queue.call("CreateQueue", json!({}));
+    }
+    bare.call("SendMessage", json!({ "MessageBody": "x" }));
+    assert_eq!([&bare.take_one()["Body"], &audit.take_one()["Body"]], ["x", "x"]);
 }
 
 fn sqs_carries_a_trace_in_all_its_forms(client: &Client) {

@@ -11,6 +11,7 @@ mod shop;
 mod sqs;
 
 use super::contract::CONTRACT;
+use super::declared::check_declared;
 use super::deployment::{Backend, Cluster, run_cases, start_replicas};
 use super::sqs::SQS;
 
@@ -19,6 +20,7 @@ use super::sqs::SQS;
 fn three_replicas_on_rabbitmq_keep_the_contract() {
     let cluster = Cluster::start(Backend::RabbitMq, 1);
     run_cases(&[CONTRACT, SQS].concat(), &cluster, &start_replicas(&cluster.config(), 3));
+    check_declared(&cluster);
 }
 
 #[test]
@@ -26,4 +28,5 @@ fn three_replicas_on_rabbitmq_keep_the_contract() {
 fn three_replicas_on_kafka_keep_the_contract() {
     let cluster = Cluster::start(Backend::Kafka, 1);
     run_cases(&[CONTRACT, SQS].concat(), &cluster, &start_replicas(&cluster.config(), 3));
+    check_declared(&cluster);
 }

@@ -85,11 +85,11 @@ struct Subscriber {
 }
 
 impl Subscriber {
-    /// When its replica last reported a deleted topic, in seconds since 1970.
+    /// When its replica last reported an exchange that was created again, in seconds since 1970.
     fn last_loss(&self) -> Option<f64> {
         metric(
             self.client.next_address(),
-            r#"outrigger_queue_last_loss_timestamp_seconds{source="orders.billing",reason="deleted"}"#,
+            r#"outrigger_queue_last_unexplained_timestamp_seconds{source="orders.billing",reason="unbound"}"#,
         )
     }
 }
@@ -286,9 +286,12 @@ impl Fleet {
 
     /// No fault removes a message from a queue, so each report of that is a false alarm.
     fn check_no_loss_reported(&self, second: &Replica) {
-        let series = r#"outrigger_queue_lost_messages_total{source="orders.billing",reason="retention"}"#;
+        let all = [
+            r#"outrigger_queue_lost_messages_total{source="orders.billing",reason="retention"}"#,
+            r#"outrigger_queue_unexplained_messages_total{source="orders.billing",reason="shortfall"}"#,
+        ];
         for replica in self.slots.iter().filter_map(|(_, replica)| replica.as_ref()).chain([second]) {
-            assert_eq!(replica.metric(series).unwrap_or(0.0), 0.0);
+            assert_eq!(all.map(|series| replica.metric(series).unwrap_or(0.0)), [0.0; 2]);
         }
     }
 

@@ -5,16 +5,13 @@
 use super::BrokerBackend;
 use crate::catalogue::{Change, Deletion, Subscription, Topic, step_key, subscription_key, topic_key};
 use crate::delays::Step;
-use crate::limits::{
-    BINDING_KEYS_MAX, DEFINITIONS_PER_TENANT_MAX, DELETION_FINAL_AFTER, IN_FLIGHT_BYTES_MIN, IN_FLIGHT_MAX,
-    NAME_BYTES_MAX,
-};
+use crate::limits::{BINDING_KEYS_MAX, DEFINITIONS_PER_TENANT_MAX, DELETION_FINAL_AFTER, NAME_BYTES_MAX};
 use crate::names;
 use crate::queue::{Destination, Queue};
 use basics::TenantName;
 use queue_backend::{BackendError, BackendKind, Capability, QueueBackend, SubscriptionChange};
 use queue_engine::limits::SUBSCRIPTIONS_PER_TOPIC_MAX;
-use queue_engine::{KeyOrdering, Name, QueueError, SubscriptionRef, SubscriptionSettings, TopicPosition};
+use queue_engine::{Name, QueueError, SubscriptionRef, SubscriptionSettings, TopicPosition};
 use std::sync::Arc;
 
 /// What happens at the broker when a definition is removed.
@@ -340,13 +337,7 @@ impl BrokerBackend {
 /// Validates the settings that only brokers have.
 fn check_consumer(tenant: &TenantName, settings: &SubscriptionSettings) -> Result<(), QueueError> {
     let consumer = &settings.consumer;
-    let problem = if consumer.in_flight_max.is_some_and(|count| !(1..=IN_FLIGHT_MAX).contains(&count)) {
-        format!("max_in_flight must be from 1 to {IN_FLIGHT_MAX}")
-    } else if consumer.in_flight_bytes_max.is_some_and(|bytes| bytes < IN_FLIGHT_BYTES_MIN) {
-        format!("max_in_flight_bytes must be at least {IN_FLIGHT_BYTES_MIN}")
-    } else if consumer.ordering == KeyOrdering::Runs && !settings.note.is_empty() {
-        "a webhook gets one message in each request, so its ordering cannot be `runs`".to_owned()
-    } else if consumer.binding_keys.len() > BINDING_KEYS_MAX {
+    let problem = if consumer.binding_keys.len() > BINDING_KEYS_MAX {
         format!("a subscription may have at most {BINDING_KEYS_MAX} binding keys")
     } else if consumer.source.as_deref() == Some("") {
         "the name of the group or queue is empty".to_owned()

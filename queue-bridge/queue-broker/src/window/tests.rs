@@ -293,3 +293,21 @@ fn a_message_whose_renewal_fails_is_delivered_and_one_with_a_key_is_not_renewed(
     window.moved(1, false, at(0));
     pull(&mut window, 0, &["1"]);
 }
+
+#[test]
+fn a_redriven_message_holds_its_key_in_the_next_session_before_it_arrives() {
+    let redriven = || Envelope { is_requeued: true, sequence: 1, ..Envelope::default() };
+    let later = || Envelope { sequence: 2, ..Envelope::default() };
+    let mut first = window_with_keys(&[]);
+    add(&mut first, 2, Some("k"), later());
+    add(&mut first, 3, Some("k"), redriven());
+    pull(&mut first, 0, &["3"]);
+
+    let mut next = window_with_keys(&[]);
+    next.inherited = InheritedLeases::new(first.leases(at(0)));
+    add(&mut next, 2, Some("k"), later());
+    pull(&mut next, 1, &[]);
+    add(&mut next, 3, Some("k"), redriven());
+    pull(&mut next, 2, &[]);
+    assert_eq!(next.pull(REQUEST, at(60)).len(), 1);
+}

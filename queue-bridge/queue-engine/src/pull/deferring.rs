@@ -84,7 +84,7 @@ impl Selection<'_> {
     }
 
     fn review_one(&mut self, chunk: &mut Chunk, sequence: u64) -> Result<(), Stop> {
-        match self.message_at(sequence)?.map(|message| OpenMessage::new(&message)) {
+        match self.message_at(sequence)?.map(|message| self.opened(&message)) {
             Some(open) if !open.due().is_past(self.now) => chunk.due.include(Some(open.due())),
             Some(open) => {
                 chunk.remove(sequence);

@@ -22,6 +22,9 @@ pub(super) const RULES_AGE_MAX: Duration = Duration::from_secs(5);
 /// A message waits 18 hours in the longest delay step, and retries wait for their consumers.
 const WAITING_RETENTION_MS_MIN: u64 = 2 * 86_400_000;
 
+const COMPACTED: &str = "it is compacted, so a later message can replace an unread one with its key, and gaps stay unexplained; \
+                         set cleanup.policy=delete if every message matters";
+
 /// An operation of Kafka's ACLs, with its name there.
 #[derive(Clone, Copy)]
 pub(super) struct Right(Operation, &'static str);
@@ -50,6 +53,7 @@ impl Kafka {
             checks.push(Check::new(format!("consuming {topic}"), Severity::Failure, outcome));
             if let Ok(rules) = self.topics.rules(topic, RULES_AGE_MAX).await {
                 message_bytes_max = message_bytes_max.max(rules.limit("max.message.bytes").unwrap_or(0));
+                checks.extend(warning(topic, rules.is_compacted().then_some(COMPACTED)));
                 checks.extend(warning(topic, durability_risk(&rules)));
             }
         }

@@ -3,8 +3,8 @@
 //! AMQP reports no purge, no removed binding, and no drop from a queue without a dead letter exchange. So the queue's owner keeps a
 //! balance: what waited at a sample, and what was confirmed since, must still wait, have been fetched, or be a dead letter.
 //!
-//! Always true: the count is a lower bound. Messages of other publishers and replicas count only once a sample has seen them, and
-//! nothing is counted while the queue has another consumer.
+//! Always true: the result is reported as unexplained, because a native consumer or another binding can cause it too. Messages of
+//! other publishers and replicas count only once a sample has seen them, and nothing is counted while the queue has another consumer.
 //!
 //! Start at [`Audits::end_sample`].
 
@@ -54,7 +54,7 @@ struct Balance {
 }
 
 impl Balance {
-    /// Adds a sample, and returns the messages that are newly known to be lost. Up to `prefetch` may be on their way to the consumer.
+    /// Adds a sample, and returns the messages that are newly missing. Up to `prefetch` may be on their way to the consumer.
     fn add(&mut self, sample: Sample, prefetch: u16) -> u64 {
         // The stream was deleted and declared again.
         if self.recent.back().is_some_and(|last| sample.dead_records < last.dead_records) {
@@ -162,7 +162,7 @@ impl Audits {
         })
     }
 
-    /// Records a sample, and returns how many messages are newly known to be lost.
+    /// Records a sample, and returns how many messages are newly missing.
     pub(super) fn end_sample(&mut self, queue: &str, period: Period, reading: Reading) -> u64 {
         let next_period = self.next_period();
         let Some(audit) = self.audits.get_mut(queue).filter(|audit| audit.period == period) else { return 0 };

@@ -155,7 +155,7 @@ impl Layout {
             Reading { waiting: found.message_count().into(), consumer_count: found.consumer_count(), dead_records };
         let lost_count = self.audits.lock().end_sample(&queue.name, period, reading);
         if lost_count > 0 {
-            self.context.losses.report(&queue.name, LossReason::Retention, lost_count);
+            self.context.losses.report(&queue.name, LossReason::Shortfall, lost_count);
         }
         Ok(())
     }
@@ -215,7 +215,7 @@ impl Layout {
                 if !is_missing(connection, &name).await? {
                     return Ok(None);
                 }
-                self.context.losses.report(&name, LossReason::Deleted, 0);
+                self.context.losses.report(&name, LossReason::Unrouted, 0);
             }
             (None, known) => self.context.losses.report(&name, LossReason::Deleted, known),
         }
@@ -377,7 +377,7 @@ impl Layout {
         self.declare_dependent(connection, &self.sentinel(topic), topic).await
     }
 
-    /// Reports a loss if a subscription's topic was replaced since the last call. The subscription was unbound then, and has missed
+    /// Reports that a subscription's topic was replaced since the last call. The subscription was unbound then, and has missed
     /// what other programs and installations published. Only a user who may write to the topic can find that out.
     pub(super) async fn watch_topic(&self, connection: &Connection, queue: &Queue) -> Result<(), RabbitError> {
         let Some(topic) = &queue.topic else { return Ok(()) };
@@ -398,7 +398,7 @@ impl Layout {
             None => true,
         };
         if is_replaced {
-            self.context.losses.report(&queue.name, LossReason::Deleted, 0);
+            self.context.losses.report(&queue.name, LossReason::Unbound, 0);
             delete_exchange(connection, &marker).await?;
         }
         let watch = match self.declare_dependent(connection, &name, topic).await {

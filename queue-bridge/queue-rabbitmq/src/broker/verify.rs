@@ -74,8 +74,11 @@ impl RabbitMq {
             Some(Declarer::EarlierVersion) => "an earlier version declared it",
             Some(Declarer::AnotherProgram) => "another program declared it",
         };
+        let keys =
+            if queue.topic.is_some() && queue.binding_keys.is_empty() { ", and set its binding_keys" } else { "" };
         Err(BackendKind::RabbitMq.unavailable(format!(
-            "{advice}; unless it has a dead letter exchange, give it a policy with dead-letter-exchange {} and dead-letter-routing-key {}",
+            "{advice}, so what it drops stays unexplained; unless it has a dead letter exchange, give it a policy with \
+             dead-letter-exchange {} and dead-letter-routing-key {}{keys}",
             self.layout.router,
             self.layout.eviction_stream(queue)
         )))

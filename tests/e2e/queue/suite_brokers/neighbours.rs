@@ -16,7 +16,6 @@ const ON_BOTH: &[Case] = cases![
     what_is_removed_while_no_replica_runs_is_reported_once,
     a_second_installation_gets_every_message_too,
     a_forgotten_topic_still_gets_its_delayed_messages,
-    a_pull_takes_runs_of_a_key_or_ignores_keys,
     a_subscription_sets_its_own_number_of_leases,
 ];
 
@@ -241,12 +240,11 @@ fn what_is_removed_while_no_replica_runs_is_reported_once(client: &Client) {
     assert_eq!(sources_with_losses(&third), Vec::<String>::new());
 }
 
-/// The sources for which a replica has reported a loss, sorted.
+/// The sources for which a replica has reported a loss or unexplained messages, sorted.
 fn sources_with_losses(replica: &Replica) -> Vec<String> {
     let metrics = replica.metrics_page();
-    let prefix = r#"outrigger_queue_last_loss_timestamp_seconds{source=""#;
     let mut sources = Vec::new();
-    for rest in metrics.lines().filter_map(|line| line.strip_prefix(prefix)) {
+    for (_, rest) in metrics.lines().filter_map(|line| line.split_once(r#"_timestamp_seconds{source=""#)) {
         let (source, _) = rest.split_once('"').unwrap();
         sources.push(source.to_owned());
     }
@@ -272,24 +270,6 @@ fn a_forgotten_topic_still_gets_its_delayed_messages(client: &Client) {
     client.publish(&[("outrigger-delay", "10s")], "delayed");
     assert_eq!(client.request("DELETE", "?forget=true", &[], &[]).status, 204);
     assert_eq!(other.take_one()["data"], "delayed");
-}
-
-fn a_pull_takes_runs_of_a_key_or_ignores_keys(client: &Client) {
-    let count = some(150);
-    assert_eq!(client.subscribe(&json!({ "ordering": "runs" }))["ordering"], "runs");
-    client.call("PUT", "/subscriptions/audit", &json!({ "ordering": "none" }));
-    client.publish_batch((0..count).map(|number| json!({ "data": number, "ordering_key": (number % 3).to_string() })));
-    client.take_from("audit", count);
-    let mut numbers = Vec::new();
-    let mut pull_count = 0;
-    while numbers.len() < count {
-        let run = client.pull_with("billing", &json!({ "max_messages": 1_000, "wait_ms": 5_000 }));
-        client.ack(&run);
-        numbers.extend(run.iter().map(|message| message["data"].as_u64().unwrap()));
-        pull_count += 1;
-        assert!(pull_count < count / 6);
-    }
-    assert!((0..3).all(|key| numbers.iter().filter(|number| *number % 3 == key).is_sorted()), "{numbers:?}");
 }
 
 fn a_subscription_sets_its_own_number_of_leases(client: &Client) {
@@ -397,7 +377,8 @@ fn what_a_foreign_queue_drops_is_counted(client: &Client) {
 /// The messages that a replica has found missing from a subscription's queue.
 fn missing_count(replica: &Replica, client: &Client, subscription: &str) -> f64 {
     let source = format!("{}.{subscription}", client.topic);
-    let series = format!(r#"outrigger_queue_lost_messages_total{{source="{source}",reason="retention"}}"#);
+    let series = format!(r#"outrigger_queue_unexplained_messages_total{{source="{source}",reason="shortfall"}}"#);
+    assert!(!replica.metrics_page().contains(&format!(r#"lost_messages_total{{source="{source}""#)), "it has no proof");
     replica.metric(&series).unwrap_or(0.0)
 }
 
@@ -467,8 +448,10 @@ fn a_new_owner_reports_a_recreated_exchange(client: &Client) {
     first.process.stop();
     neighbour(client, "recreate", &json!([client.topic]));
     let (second, _) = start_ready(client, config);
-    let series =
-        format!(r#"outrigger_queue_last_loss_timestamp_seconds{{source="{}.billing",reason="deleted"}}"#, client.topic);
+    let series = format!(
+        r#"outrigger_queue_last_unexplained_timestamp_seconds{{source="{}.billing",reason="unbound"}}"#,
+        client.topic
+    );
     eventually("the gap is reported", || second.metric(&series) > Some(0.0));
 }
 
@@ -727,7 +710,8 @@ fn compaction_is_counted(client: &Client) {
     client.publish(&[("outrigger-ordering-key", "other")], "last");
     neighbour(client, "await_compaction", &json!([client.topic]));
     client.take(2);
-    expect_loss(client, "compaction", some(10));
+    let labels = format!(r#"source="{}.billing",reason="compaction""#, client.topic);
+    expect_metric(client, &format!("outrigger_queue_unexplained_messages_total{{{labels}}}"), some(10));
 }
 
 fn an_unclean_election_gets_a_warning(client: &Client) {

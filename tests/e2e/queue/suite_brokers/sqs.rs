@@ -98,6 +98,12 @@ fn check(backend: Backend) {
     for worker in workers.iter().rev() {
         worker.expect_done(&["주문", "flaky"]);
     }
+    // Spring creates every queue that it misses, also one that it only sends to.
+    let unread = Client::new(&[address], "spring-unread");
+    let topic = eventually("Spring has sent to a new queue", || {
+        Some(unread.request("GET", "", &[], &[]).json().unwrap()).filter(|topic| topic["messages"] == 1)
+    });
+    assert_eq!(topic["subscriptions"], json!([]));
 
     drop(replica);
     let _replica = start();

@@ -27,6 +27,7 @@ public class Worker {
                 String queue = System.getProperty("topic") + ".fifo";
                 sqs.send(to -> to.queue(queue).payload(new Order(name)).messageGroupId("shop-7").header("total", 12));
             }
+            sqs.send(System.getProperty("topic") + "-unread", "for no subscription");
         };
     }
 
