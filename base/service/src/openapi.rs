@@ -9,6 +9,7 @@
 //! Start at [`Routes::add`].
 
 mod document;
+mod generators;
 mod operation;
 
 pub use document::{Document, parameter_names};

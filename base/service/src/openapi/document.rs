@@ -4,6 +4,7 @@
 //! accepted, so one type can serve in both directions.
 
 use super::JSON;
+use super::generators::{as_object, for_generators};
 use super::operation::{Content, Example, Operation, SchemaFn};
 use crate::Access;
 use schemars::generate::SchemaSettings;
@@ -31,7 +32,6 @@ impl Document {
 
     fn generate_with(&self, error: SchemaFn, operations: &[Operation]) -> Value {
         let responses = settings().for_serialize().with_transform(RecursiveTransform(omitted_is_not_null));
-        let responses = responses.with_transform(RecursiveTransform(properties_as_objects));
         let mut generators = Generators { requests: request_generator(), responses: responses.into_generator() };
         let mut paths = json!({});
         for operation in operations {
@@ -105,6 +105,7 @@ impl Generators {
             .collect();
         for schema in &operation.query_structs {
             let mut schema = schema(&mut self.requests);
+            RecursiveTransform(for_generators).transform(&mut schema);
             omitted_is_not_null(&mut schema);
             for (name, property) in properties(&schema) {
                 let mut described = parameter("query", name, property.clone());
@@ -150,7 +151,9 @@ fn text_parameter(operation: &Operation, location: &str, name: &str) -> Value {
 }
 
 fn settings() -> SchemaSettings {
-    SchemaSettings::draft2020_12().with(|settings| settings.definitions_path = "/components/schemas".into())
+    let settings = SchemaSettings::draft2020_12();
+    let settings = settings.with(|settings| settings.definitions_path = "/components/schemas".into());
+    settings.with_transform(RecursiveTransform(for_generators))
 }
 
 fn request_generator() -> SchemaGenerator {
@@ -168,7 +171,7 @@ fn parameter(location: &str, name: &str, mut schema: Value) -> Value {
 
 fn media_type(content: &Content, generator: &mut SchemaGenerator) -> Value {
     let mut schema = (content.schema)(generator);
-    RecursiveTransform(properties_as_objects).transform(&mut schema);
+    RecursiveTransform(for_generators).transform(&mut schema);
     let mut out = json!({ "schema": schema });
     as_object(&mut out["schema"]);
     for Example { name, target, body, respond } in &content.examples {
@@ -179,24 +182,6 @@ fn media_type(content: &Content, generator: &mut SchemaGenerator) -> Value {
         }
     }
     out
-}
-
-/// Writes "any value" as `{}`. OpenAPI 3.1 allows `true` as well, but openapi-python-client and redocly reject it.
-fn as_object(schema: &mut Value) {
-    if *schema == Value::Bool(true) {
-        *schema = json!({});
-    }
-}
-
-fn properties_as_objects(schema: &mut Schema) {
-    if let Some(properties) = schema.get_mut("properties").and_then(Value::as_object_mut) {
-        for property in properties.values_mut() {
-            as_object(property);
-        }
-    }
-    if let Some(items) = schema.get_mut("items") {
-        as_object(items);
-    }
 }
 
 fn parse_example(text: &str) -> Value {
@@ -226,9 +211,6 @@ fn omitted_is_not_null(schema: &mut Schema) {
 }
 
 fn remove_null(schema: &mut Map<String, Value>) {
-    if schema.get("default") == Some(&Value::Null) {
-        schema.remove("default");
-    }
     for (keyword, null) in [("type", json!("null")), ("enum", Value::Null), ("anyOf", json!({ "type": "null" }))] {
         let Some(Value::Array(choices)) = schema.get_mut(keyword) else { continue };
         choices.retain(|choice| *choice != null);

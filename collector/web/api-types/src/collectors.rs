@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use service::json::Time;
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "CollectorList")]
 pub struct Collectors {
     /// Those that store in the same ClickHouse. Otherwise empty.
     pub collectors: Vec<Collector>,

@@ -215,6 +215,7 @@ pub struct FaultStats {
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "PatternFinding")]
 pub struct NewPattern<R = Value> {
     #[serde(default)]
     pub id: String,

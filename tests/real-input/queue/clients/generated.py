@@ -34,8 +34,9 @@ assert (first.data, first.ordering_key, first.content_type) == ({"order": 1}, "s
 assert (binary.data_base64, second.data) == ("AJ+Slg==", {"order": 2}), (binary, second)
 
 Settlement = models.SettleMessagesBodyItem
-settlements = [Settlement(receipt=message.receipt, action="ack") for message in (first, binary)]
-settlements.append(Settlement(receipt=second.receipt, action="reject", error="no such address"))
+Action = models.SettleMessagesBodyItemAction
+settlements = [Settlement(receipt=message.receipt, action=Action.ACK) for message in (first, binary)]
+settlements.append(Settlement(receipt=second.receipt, action=Action.REJECT, error="no such address"))
 results = settle_messages.sync(topic, "billing", client=client, body=settlements).results
 assert [result.result for result in results] == ["done"] * 3, results
 

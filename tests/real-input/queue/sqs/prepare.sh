@@ -21,6 +21,8 @@ if ! go list -m > /dev/null 2>&1; then
     micromamba create --yes --quiet --prefix "$target/go" --override-channels --channel conda-forge 'go-nocgo>=1.27'
     hash -r
 fi
+# The test of generated clients builds with this Go, and downloads nothing.
+(cd "$here/../clients/go" && go mod download gopkg.in/validator.v2)
 go build -buildvcs=false -gcflags='all=-N -l' -o "$target/worker" .
 mvn --quiet --batch-mode --file "$here/spring/pom.xml" \
     org.apache.maven.plugins:maven-dependency-plugin:3.9.0:copy-dependencies -DoutputDirectory="$target/spring/lib"

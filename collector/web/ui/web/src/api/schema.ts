@@ -3511,19 +3511,18 @@ export interface components {
             dropped_by_rule: {
                 [key: string]: number;
             };
-            /** Format: uint64 */
+            /** Format: int64 */
             in_flight: number;
             is_balanced: boolean;
             /** @description Secrets that were masked since the process started, by preset or rule of `collector.mask`. */
             masked: {
                 [key: string]: number;
             };
-            /** Format: uint64 */
+            /** Format: int64 */
             received: number;
             /**
              * @description Records that were received since the process started, by protocol: `otlp`, `remote_write`, `loki`, `elasticsearch`,
              *     `zipkin`, `syslog`, `scrape`, `file` for `outrigger send`, `rule` for recorded samples, or `access_log` for the requests of gateways.
-             * @default {}
              */
             received_by_protocol: {
                 [key: string]: number;
@@ -3536,28 +3535,17 @@ export interface components {
                 [key: string]: number;
             };
             /**
-             * Format: uint64
+             * Format: int64
              * @description Duplicate requests, which were stored only once.
              */
             retries: number;
-            /**
-             * @description What each ingestion rule did since the process started.
-             * @default []
-             */
+            /** @description What each ingestion rule did since the process started. */
             rules: components["schemas"]["RuleEffect"][];
             /** @description `logs`, `spans` or `metrics`. */
             signal: string;
-            /**
-             * @description The equation without the records that earlier runs had received.
-             * @default {
-             *       "dropped": 0,
-             *       "received": 0,
-             *       "rejected": 0,
-             *       "stored": 0
-             *     }
-             */
+            /** @description The equation without the records that earlier runs had received. */
             since_startup: components["schemas"]["RecordTotals"];
-            /** Format: uint64 */
+            /** Format: int64 */
             stored: number;
             tenant: string;
         };
@@ -3590,7 +3578,7 @@ export interface components {
             };
             /** @description Why the last scrape failed, or why some of its samples are not stored; empty if all are. */
             lastError: string;
-            /** Format: uint */
+            /** Format: int64 */
             lastSamplesScraped: number;
             /**
              * Format: date-time
@@ -3611,7 +3599,7 @@ export interface components {
         };
         AddedSilence: {
             /**
-             * Format: uint
+             * Format: int64
              * @description How many pending and firing alerts it matches now.
              */
             alerts: number;
@@ -3624,7 +3612,7 @@ export interface components {
         /** @description One problem of one sender. */
         Advice: {
             /**
-             * Format: uint64
+             * Format: int64
              * @description How many records, spans or values it concerns; 0 where nothing is counted.
              */
             count: number;
@@ -3650,19 +3638,19 @@ export interface components {
         };
         AlertReceiver: {
             /**
-             * Format: uint64
+             * Format: int64
              * @description Alerts dropped because the queue was full.
              */
             dropped: number;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Refused alerts that were removed by the age or memory limit.
              */
             expired: number;
             /** @description Whether the last message could not be delivered, and is being retried. */
             failing: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Refused alerts that are kept now.
              */
             kept: number;
@@ -3672,15 +3660,15 @@ export interface components {
             last_failure: components["schemas"]["ReceiverFailure"] | null;
             /** @description Its key in `collector.rules` and its address without the path: `chats[2] (discord) https://discord.com`. */
             receiver: string;
-            /** Format: uint64 */
+            /** Format: int64 */
             refused: number;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Alerts sent since start-up. `refused`, `dropped` and `expired` cover the same period.
              */
             sent: number;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Alerts that are not sent yet.
              */
             waiting: number;
@@ -3697,15 +3685,12 @@ export interface components {
             /** @description Whether the caller has the scope `alerts`. */
             may_change: boolean;
             /**
-             * Format: uint
+             * Format: int64
              * @description How many incidents are open in the requested environment, or in all. Other parameters do not apply.
              * @default 0
              */
             open_incidents: number;
-            /**
-             * @description The same in each language.
-             * @default []
-             */
+            /** @description The same in each language. */
             problem_wordings: components["schemas"]["Wording"][];
             /** @description Unreadable files of silences or saved rules, and rule files that differ between collectors, each with a remedy. */
             problems: string[];
@@ -3716,11 +3701,11 @@ export interface components {
         };
         /** @description A silenced alert counts only as silenced. */
         AlertingCounts: {
-            /** Format: uint */
+            /** Format: int64 */
             firing: number;
-            /** Format: uint */
+            /** Format: int64 */
             pending: number;
-            /** Format: uint */
+            /** Format: int64 */
             silenced: number;
         };
         /** @description Any value; null if the row has none. Times are RFC 3339, and durations have a unit. */
@@ -3738,16 +3723,16 @@ export interface components {
         ApplyOutcome: "created" | "replaced" | "unchanged";
         Backup: {
             /**
-             * Format: uint64
+             * Format: int64
              * @description The size of the parts' files.
              */
             bytes: number;
             /** @description Its path, relative to the data directory. */
             directory: string;
-            /** Format: uint64 */
+            /** Format: int64 */
             parts: number;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records in its parts, including deleted ones that are still on disk.
              */
             records: number;
@@ -3768,9 +3753,9 @@ export interface components {
         };
         /** @description Bytes read from files for this response. Cached data is not read again. */
         BytesRead: {
-            /** Format: uint64 */
+            /** Format: int64 */
             index: number;
-            /** Format: uint64 */
+            /** Format: int64 */
             records: number;
         };
         Callee: {
@@ -3799,11 +3784,11 @@ export interface components {
             alerts: components["schemas"]["CheckedAlert"][];
             /** @description Why the alerts are incomplete. */
             error: string | null;
-            /** Format: uint64 */
+            /** Format: int64 */
             evaluations: number;
             file: string;
             /**
-             * Format: uint
+             * Format: int64
              * @description How many alerts fired. The first 500 are listed.
              */
             fired: number;
@@ -3812,7 +3797,7 @@ export interface components {
             interval_seconds: number;
             name: string;
             /**
-             * Format: uint
+             * Format: int64
              * @description How many were pending and did not fire. The first 500 are listed.
              */
             only_pending: number;
@@ -3826,14 +3811,14 @@ export interface components {
         };
         /** @description What was fetched from ClickHouse: records, or counts of them. */
         ClickHouseReads: {
-            /** Format: uint64 */
+            /** Format: int64 */
             bytes: number;
-            /** Format: uint64 */
+            /** Format: int64 */
             rows: number;
             /** @description The first 24 distinct statements. */
             sql: components["schemas"]["SqlStatement"][];
             /**
-             * Format: uint64
+             * Format: int64
              * @description How many statements were run.
              */
             statements: number;
@@ -3862,7 +3847,7 @@ export interface components {
              */
             stored_until: string | null;
         };
-        Collectors: {
+        CollectorList: {
             /** @description Those that store in the same ClickHouse. Otherwise empty. */
             collectors: components["schemas"]["Collector"][];
         };
@@ -3898,7 +3883,7 @@ export interface components {
              */
             sampled?: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that were examined.
              */
             scanned: number;
@@ -3946,7 +3931,7 @@ export interface components {
         Counted: {
             /** @description Counting stopped, so there may be more. */
             is_more: boolean;
-            /** Format: uint64 */
+            /** Format: int64 */
             matched: number;
             /** @description The query; null if the search language cannot express it. */
             q: string | null;
@@ -3978,10 +3963,7 @@ export interface components {
         DashboardList: {
             /** @description Sorted by name. */
             dashboards: components["schemas"]["DashboardSummary"][];
-            /**
-             * @description The same in each language.
-             * @default []
-             */
+            /** @description The same in each language. */
             problem_wordings: components["schemas"]["Wording"][];
             /** @description Errors in provisioned files, and other reasons why a dashboard is missing or outdated. */
             problems: string[];
@@ -4003,7 +3985,7 @@ export interface components {
             file: string | null;
             name: string;
             /**
-             * Format: uint
+             * Format: int64
              * @description The number of its panels.
              */
             panels: number;
@@ -4014,7 +3996,7 @@ export interface components {
         DeleteAnswer: {
             cut_short: components["schemas"]["CutShortReason"];
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records deleted by this request.
              */
             deleted: number;
@@ -4022,7 +4004,7 @@ export interface components {
             /** @description More records match than one request can delete. */
             has_more: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Matching records that were found.
              */
             matched: number;
@@ -4069,7 +4051,7 @@ export interface components {
         };
         DetectedField: {
             /**
-             * Format: uint
+             * Format: int64
              * @description The number of different values among the lines examined.
              */
             cardinality: number;
@@ -4081,13 +4063,13 @@ export interface components {
         };
         DetectedFields: {
             fields: components["schemas"]["DetectedField"][];
-            /** Format: uint */
+            /** Format: int64 */
             limit: number;
             warnings?: string[];
         };
         DetectedLabel: {
             /**
-             * Format: uint
+             * Format: int64
              * @description The number of different values.
              */
             cardinality: number;
@@ -4098,7 +4080,7 @@ export interface components {
             warnings?: string[];
         };
         DetectedValues: {
-            /** Format: uint */
+            /** Format: int64 */
             limit: number;
             values: string[];
             warnings?: string[];
@@ -4131,14 +4113,14 @@ export interface components {
         /** @description How many of a tenant's records some rules would drop. */
         DroppedShare: {
             /**
-             * Format: uint64
+             * Format: int64
              * @description Those of them that the rules would drop, estimated from the sample.
              */
             dropped: number;
             /** @description `logs` or `spans`. */
             signal: string;
             /**
-             * Format: uint64
+             * Format: int64
              * @description All stored records in the range. A sampled one that the rules select counts for all that it stands for.
              */
             stored: number;
@@ -4155,7 +4137,7 @@ export interface components {
             /** @description The condition for its records, in the search language. */
             q: string;
             /**
-             * Format: uint
+             * Format: int64
              * @description The number of its services.
              */
             services: number;
@@ -4190,13 +4172,13 @@ export interface components {
             wording?: components["schemas"]["Wording"];
         };
         ExceptionCounts: {
-            /** Format: uint */
+            /** Format: int64 */
             ignored: number;
-            /** Format: uint */
+            /** Format: int64 */
             open: number;
-            /** Format: uint */
+            /** Format: int64 */
             resolved: number;
-            /** Format: uint */
+            /** Format: int64 */
             returned: number;
         };
         /** @description What a person has decided about a group. */
@@ -4238,14 +4220,11 @@ export interface components {
         /** @description The exceptions of one service that have the same type and the same innermost application frame. */
         ExceptionGroup: {
             /**
-             * Format: uint
+             * Format: int64
              * @description Occurrences in the range. Reports in one trace that are at most a second apart count once.
              */
             count: number;
-            /**
-             * @description Null unless the group is resolved or ignored, or has returned.
-             * @default null
-             */
+            /** @description Null unless the group is resolved or ignored, or has returned. */
             decision: components["schemas"]["ExceptionDecision"] | null;
             example: components["schemas"]["ExceptionExample"];
             /**
@@ -4280,25 +4259,11 @@ export interface components {
             id: string;
         };
         Exceptions: {
-            /**
-             * @description If `state` is `returned`, `resolved` or `ignored`: the groups in that state that did not occur in the range, the latest first.
-             * @default []
-             */
+            /** @description If `state` is `returned`, `resolved` or `ignored`: the groups in that state that did not occur in the range, the latest first. */
             absent: components["schemas"]["ExceptionDecision"][];
-            /**
-             * @description The name under which the caller's decisions are saved; `null` if it has no credentials.
-             * @default null
-             */
+            /** @description The name under which the caller's decisions are saved; `null` if it has no credentials. */
             caller: string | null;
-            /**
-             * @description How many groups of the range are in each state, whichever `state` was asked for.
-             * @default {
-             *       "ignored": 0,
-             *       "open": 0,
-             *       "resolved": 0,
-             *       "returned": 0
-             *     }
-             */
+            /** @description How many groups of the range are in each state, whichever `state` was asked for. */
             counts: components["schemas"]["ExceptionCounts"];
             cut_short: components["schemas"]["CutShortReason"];
             explain?: components["schemas"]["Explanation"];
@@ -4324,10 +4289,7 @@ export interface components {
             may_change: boolean;
             /** @description The collectors whose data may be missing. Absent when there are none. */
             missing?: components["schemas"]["MissingCollector"][];
-            /**
-             * @description Why no group has a decision, if their file is unreadable.
-             * @default null
-             */
+            /** @description Why no group has a decision, if their file is unreadable. */
             problem: string | null;
             /** @description The same in each language. */
             problem_wording: components["schemas"]["Wording"] | null;
@@ -4338,14 +4300,14 @@ export interface components {
              */
             sampled?: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that were examined.
              */
             scanned: number;
             /** Format: double */
             took_ms: number;
             /**
-             * Format: uint
+             * Format: int64
              * @description The number of all groups that match.
              */
             total: number;
@@ -4370,7 +4332,7 @@ export interface components {
         /** @description With `explain=true`: what was skipped and why, and what was read. */
         Explanation: {
             /**
-             * Format: uint64
+             * Format: int64
              * @description Batches of recent records, which are always examined.
              */
             batches_in_memory: number;
@@ -4401,7 +4363,7 @@ export interface components {
             /** @description All such spans in `counted`. */
             during: components["schemas"]["FaultFigures"];
             /**
-             * Format: uint
+             * Format: int64
              * @description The number of separate bursts; 1 if the fault had no pause.
              */
             episodes: number;
@@ -4509,13 +4471,13 @@ export interface components {
         };
         FaultFigures: {
             /**
-             * Format: uint64
+             * Format: int64
              * @description Spans that `q` finds.
              * @default 0
              */
             affected: number;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Of a fault about an exception, only its failures count.
              */
             errors: number;
@@ -4524,11 +4486,11 @@ export interface components {
             /** Format: int64 */
             p95_nano: number | null;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Spans that took at least `slow_from_nano`. Of a failure, only its failed spans count.
              */
             slow: number;
-            /** Format: uint64 */
+            /** Format: int64 */
             spans: number;
         };
         FaultValue: {
@@ -4574,22 +4536,22 @@ export interface components {
             value: string;
         };
         FieldTotals: {
-            /** Format: uint */
+            /** Format: int64 */
             alike: number;
-            /** Format: uint */
+            /** Format: int64 */
             differences: number;
-            /** Format: uint */
+            /** Format: int64 */
             slow_operations: number;
-            /** Format: uint */
+            /** Format: int64 */
             unique: number;
-            /** Format: uint */
+            /** Format: int64 */
             untested: number;
         };
         FieldUsage: {
             /** @description The name in query syntax: an attribute's key, or `body.name` for a field of a structured body. */
             name: string;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that have the field.
              */
             records: number;
@@ -4612,7 +4574,7 @@ export interface components {
             /** @description There are more values than `limit`. */
             has_more: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Matching records, including those without the field.
              */
             matched: number;
@@ -4624,7 +4586,7 @@ export interface components {
              */
             sampled?: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that were examined.
              */
             scanned: number;
@@ -4643,7 +4605,7 @@ export interface components {
             /** @description The collectors whose data may be missing. Absent when there are none. */
             missing?: components["schemas"]["MissingCollector"][];
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records in the sample.
              */
             records: number;
@@ -4653,7 +4615,7 @@ export interface components {
              */
             sampled?: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that were examined.
              */
             scanned: number;
@@ -4668,15 +4630,12 @@ export interface components {
             faults: components["schemas"]["Fault"][];
             /** @description There may be more than `limit` findings of some kind. */
             has_more: boolean;
-            /**
-             * @description Findings with one cause, joined: ongoing incidents first, then critical ones, then by their harm.
-             * @default []
-             */
+            /** @description Findings with one cause, joined: ongoing incidents first, then critical ones, then by their harm. */
             incidents: components["schemas"]["Incident"][];
             /** @description The collectors whose data may be missing. Absent when there are none. */
             missing?: components["schemas"]["MissingCollector"][];
             /** @description Messages of level warn or above that are new, or were far rarer before. */
-            patterns: components["schemas"]["NewPattern"][];
+            patterns: components["schemas"]["PatternFinding"][];
             range: components["schemas"]["Range"];
             /** @description Each `service.version` that appeared in the range after another version of its service. */
             releases: components["schemas"]["Release"][];
@@ -4686,7 +4645,7 @@ export interface components {
              */
             sampled?: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that were examined.
              */
             scanned: number;
@@ -4707,33 +4666,33 @@ export interface components {
         ForwardRouteStatus: {
             destination: string;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Refused requests that were not sent again in time.
              */
             expired: number;
             /**
-             * Format: uint
+             * Format: int64
              * @description Refused requests that are kept now.
              */
             kept: number;
             /** @description The 100 most recent refused alerts. */
             kept_requests: components["schemas"]["KeptRequest"][];
-            /** Format: uint64 */
+            /** Format: int64 */
             refused: number;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Requests sent since start-up. `refused`, `skipped` and `expired` cover the same period.
              */
             sent: number;
             /** @enum {string} */
             signal: "logs" | "spans" | "metrics";
             /**
-             * Format: uint64
+             * Format: int64
              * @description Requests that the write-ahead log could not keep any longer.
              */
             skipped: number;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Requests that are not sent yet.
              */
             waiting: number;
@@ -4773,7 +4732,7 @@ export interface components {
              */
             sampled?: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that were examined.
              */
             scanned: number;
@@ -4819,7 +4778,7 @@ export interface components {
         };
         GateSide: {
             /**
-             * Format: uint64
+             * Format: int64
              * @description Its stored requests, or its log records if it has no requests.
              */
             observations: number;
@@ -4843,11 +4802,11 @@ export interface components {
         GatewayClient: {
             client: string;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Requests that were rate-limited or not authorised.
              */
             refused: number;
-            /** Format: uint64 */
+            /** Format: int64 */
             requests: number;
         };
         GatewayRoute: {
@@ -4858,7 +4817,7 @@ export interface components {
             breaker: "open" | "recovered" | null;
             /** @description The three with most requests. */
             clients: components["schemas"]["GatewayClient"][];
-            /** Format: uint64 */
+            /** Format: int64 */
             errors: number;
             /**
              * Format: int64
@@ -4883,7 +4842,7 @@ export interface components {
              * @description Over the part of the range since the oldest stored span; null while that is under ten seconds.
              */
             rate_per_s: number | null;
-            /** Format: uint64 */
+            /** Format: int64 */
             requests: number;
             /** @description Its name, or the template of its paths. */
             route: string;
@@ -4893,7 +4852,7 @@ export interface components {
             upstreams: string[];
         };
         GatewayRoutes: {
-            /** Format: uint64 */
+            /** Format: int64 */
             client_count: number;
             /** @description The 20 with most refusals, and then with most requests. */
             clients: components["schemas"]["GatewayClient"][];
@@ -4912,7 +4871,7 @@ export interface components {
              */
             sampled?: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that were examined.
              */
             scanned: number;
@@ -4923,7 +4882,7 @@ export interface components {
         };
         /** @description Calls from one node to another, as the caller saw them. */
         GraphEdge: {
-            /** Format: uint64 */
+            /** Format: int64 */
             errors: number;
             from: string;
             /**
@@ -4942,12 +4901,12 @@ export interface components {
              * @description Over the part of the range since the oldest stored span; null while that is under ten seconds.
              */
             rate_per_s: number | null;
-            /** Format: uint64 */
+            /** Format: int64 */
             requests: number;
             to: string;
         };
         GraphNode: {
-            /** Format: uint64 */
+            /** Format: int64 */
             errors: number;
             /** @enum {string} */
             kind: "service" | "database" | "cache" | "queue" | "external";
@@ -4968,7 +4927,7 @@ export interface components {
              * @description Over the part of the range since the oldest stored span; null while that is under ten seconds.
              */
             rate_per_s: number | null;
-            /** Format: uint64 */
+            /** Format: int64 */
             requests: number;
         };
         HeldExpiry: {
@@ -4979,7 +4938,7 @@ export interface components {
             /** @description What an operator can do, in English. */
             advice: string;
             /**
-             * Format: uint64
+             * Format: int64
              * @description The size of the parts that hold such data. They may also have records that stay.
              */
             bytes: number;
@@ -4998,7 +4957,7 @@ export interface components {
             explain?: components["schemas"]["Explanation"];
             /** Format: double */
             interval_ms: number;
-            /** Format: uint64 */
+            /** Format: int64 */
             matched: number;
             /** @description The collectors whose data may be missing. Absent when there are none. */
             missing?: components["schemas"]["MissingCollector"][];
@@ -5008,7 +4967,7 @@ export interface components {
              */
             sampled?: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that were examined.
              */
             scanned: number;
@@ -5016,7 +4975,7 @@ export interface components {
             took_ms: number;
         };
         HistogramBucket: {
-            /** Format: uint64 */
+            /** Format: int64 */
             count: number;
             /** @description Counts by level; `none` for records without one. */
             levels: {
@@ -5059,7 +5018,7 @@ export interface components {
             memory_ratio: number | null;
             name: string;
             /**
-             * Format: uint
+             * Format: int64
              * @description Its pods that have not finished.
              */
             pod_count: number;
@@ -5123,19 +5082,16 @@ export interface components {
             /** @description Whether the caller has the scope `alerts`. */
             may_change: boolean;
             /**
-             * Format: uint
+             * Format: int64
              * @description How many of them are open.
              */
             open: number;
-            /**
-             * @description The same in each language.
-             * @default []
-             */
+            /** @description The same in each language. */
             problem_wordings: components["schemas"]["Wording"][];
             /** @description Unreadable files of incidents, each with a remedy. */
             problems: string[];
             /**
-             * Format: uint
+             * Format: int64
              * @description How many match, with those beyond `limit`.
              */
             total: number;
@@ -5163,24 +5119,24 @@ export interface components {
             /** @description What the file does not hold, one phrase each. */
             lacks: string[];
             /**
-             * Format: uint64
+             * Format: int64
              * @description Log records, including marks.
              */
             logs: number;
             /** @description The masking rules that were applied. */
             masked: components["schemas"]["MaskedCount"][];
             /**
-             * Format: uint64
+             * Format: int64
              * @description Metric samples.
              */
             samples: number;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Metric series.
              */
             series: number;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Spans, including those that complete the traces at both ends.
              */
             spans: number;
@@ -5200,7 +5156,7 @@ export interface components {
             cut_short: components["schemas"]["CutShortReason"];
             explain?: components["schemas"]["Explanation"];
             /**
-             * Format: uint
+             * Format: int64
              * @description The hosts that match, with those beyond `limit`.
              */
             host_count: number;
@@ -5211,7 +5167,7 @@ export interface components {
             /** @description The namespaces of all workloads. */
             namespaces: string[];
             /**
-             * Format: uint
+             * Format: int64
              * @description The pods of the workloads that match.
              */
             pod_count: number;
@@ -5222,7 +5178,7 @@ export interface components {
              */
             sampled?: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that were examined.
              */
             scanned: number;
@@ -5231,7 +5187,7 @@ export interface components {
             /** @description The measurements behind the columns for which no metric has arrived. */
             unmeasured: components["schemas"]["Measurement"][];
             /**
-             * Format: uint
+             * Format: int64
              * @description The workloads that match, with those beyond `limit`.
              */
             workload_count: number;
@@ -5263,7 +5219,7 @@ export interface components {
             /** @description The collectors whose data may be missing. Absent when there are none. */
             missing?: components["schemas"]["MissingCollector"][];
             /**
-             * Format: uint
+             * Format: int64
              * @description All of them, with those beyond `limit`.
              */
             pod_count: number;
@@ -5282,7 +5238,7 @@ export interface components {
              */
             sampled?: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that were examined.
              */
             scanned: number;
@@ -5346,14 +5302,14 @@ export interface components {
             version?: string;
         };
         JaegerDependency: {
-            /** Format: uint64 */
+            /** Format: int64 */
             callCount: number;
             child: string;
             parent: string;
             source: string;
         };
         JaegerError: {
-            /** Format: uint16 */
+            /** Format: int32 */
             code: number;
             msg: string;
         };
@@ -5378,7 +5334,7 @@ export interface components {
         JaegerSpan: {
             /** Format: int64 */
             duration: number;
-            /** Format: uint32 */
+            /** Format: int64 */
             flags: number;
             logs: components["schemas"]["JaegerLog"][];
             operationName: string;
@@ -5425,7 +5381,7 @@ export interface components {
              */
             refused?: "circuit_breaker" | "rate_limit" | "unauthorised" | "no_healthy_host" | "no_route";
             /**
-             * Format: uint32
+             * Format: int64
              * @description The number of retries.
              */
             retries: number;
@@ -5437,7 +5393,7 @@ export interface components {
              */
             after_nano: number;
             /**
-             * Format: uint32
+             * Format: int64
              * @description The number of steps above it.
              */
             depth: number;
@@ -5447,14 +5403,14 @@ export interface components {
              */
             duration_nano: number;
             /**
-             * Format: uint32
+             * Format: int64
              * @description Calls that failed.
              */
             errors: number;
             /** @enum {string} */
             kind: "service" | "consumer" | "cache" | "database" | "queue" | "waiting" | "external";
             /**
-             * Format: uint32
+             * Format: int64
              * @description Log records of the service in the trace.
              */
             logs: number;
@@ -5473,12 +5429,12 @@ export interface components {
              */
             share: number;
             /**
-             * Format: uint32
+             * Format: int64
              * @description How often it was called.
              */
             times: number;
             /**
-             * Format: uint32
+             * Format: int64
              * @description Log records of level warn or above.
              */
             warnings: number;
@@ -5513,9 +5469,9 @@ export interface components {
             trace_id: string;
         };
         KeptRequest: {
-            /** Format: uint64 */
+            /** Format: int64 */
             bytes: number;
-            /** Format: uint64 */
+            /** Format: int64 */
             position: number;
             reason: string;
             tenant: string;
@@ -5543,16 +5499,16 @@ export interface components {
         /** @description The response to `query_range`. */
         LokiRangeResult: components["schemas"]["LokiStreams"] | components["schemas"]["QueryResult"];
         LokiStats: {
-            /** Format: uint64 */
+            /** Format: int64 */
             bytes: number;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Always 0: records are not stored in chunks.
              */
             chunks: number;
-            /** Format: uint64 */
+            /** Format: int64 */
             entries: number;
-            /** Format: uint */
+            /** Format: int64 */
             streams: number;
             warnings?: string[];
         };
@@ -5608,7 +5564,7 @@ export interface components {
         /** @description How often a masking rule matched. */
         MaskedCount: {
             /**
-             * Format: uint64
+             * Format: int64
              * @description The number of values masked in logs, spans and metrics.
              */
             count: number;
@@ -5650,7 +5606,7 @@ export interface components {
         /** @description A matching log pattern or exception group. */
         MessageHit: {
             /**
-             * Format: uint64
+             * Format: int64
              * @description How often it occurs in the stored records of the request's environment.
              */
             count: number;
@@ -5710,7 +5666,7 @@ export interface components {
             /** @description For each signal that has the name, a query that shows its data. */
             queries: components["schemas"]["NameQuery"][];
             /**
-             * Format: uint64
+             * Format: int64
              * @description How many stored records have the name: an estimate for fields and values, 0 for what is not in records.
              */
             records: number;
@@ -5743,7 +5699,18 @@ export interface components {
             /** Format: double */
             took_ms: number;
         };
-        /** @description Why names may be missing. */
+        /**
+         * @description Why names may be missing.
+         *     - `replaying`: The write-ahead log is still being replayed after a restart.
+         *     - `damaged`: A part is damaged.
+         *     - `unreachable`: Some data could not be fetched from remote storage.
+         *     - `memory`: There is not enough memory to index all data.
+         *     - `indexing`: Older data has not been indexed yet. Each request continues the work.
+         *     - `bridge`: A bridge did not respond; see `missing_bridges`.
+         *     - `limit`: There are more names of a kind, or more messages, than the index holds.
+         *     - `missing`: Data of another collector has not reached this one.
+         * @enum {string}
+         */
         NamesCutShort: "replaying" | "damaged" | "unreachable" | "memory" | "indexing" | "bridge" | "limit" | "missing";
         NearMatch: {
             asked: string;
@@ -5752,56 +5719,6 @@ export interface components {
             found: string;
             /** @description The whole query with `found` in place of `asked`. */
             q: string | null;
-        };
-        NewPattern: {
-            baseline: components["schemas"]["Range"] | null;
-            /**
-             * Format: uint64
-             * @description Records in `baseline`.
-             */
-            before: number;
-            counted: components["schemas"]["Range"] | null;
-            /** @default  */
-            id: string;
-            /**
-             * @description The id of its incident.
-             * @default
-             */
-            incident: string;
-            /** @description Whether its level is below error. Older incident files lack it. */
-            is_warning?: boolean;
-            /**
-             * @description The pattern with the values that all its records share, and `…` for the rest. For exceptions it is their type and
-             *     message, and for access logs their statuses and path.
-             */
-            message: string;
-            /** @description With `<_>` for the parts that can vary. */
-            pattern: string;
-            /** @description The query for its records. */
-            q: string;
-            /** @description The newest record. */
-            record: components["schemas"]["Record"] | null;
-            /**
-             * Format: uint64
-             * @description Records in `counted`.
-             */
-            records: number;
-            /**
-             * @description Set for an exception that was resolved and has occurred again: the signal that `q` searches.
-             * @enum {string}
-             */
-            returned_in?: "logs" | "spans";
-            service: string;
-            shared: components["schemas"]["SharedAttribute"][];
-            /** Format: date-time */
-            since: string;
-            /**
-             * Format: date-time
-             * @description The time of its last record; null while it continues.
-             */
-            until: string | null;
-            /** @description The finding as one line in each language, without its service. An incident file does not store it. */
-            wording?: components["schemas"]["Wording"];
         };
         NewRule: {
             /**
@@ -5820,7 +5737,7 @@ export interface components {
              */
             environment: string;
             /**
-             * Format: uint16
+             * Format: int32
              * @description How long the value must be beyond the threshold before the alert fires.
              * @default 0
              */
@@ -5845,7 +5762,7 @@ export interface components {
              */
             unit: components["schemas"]["ThresholdUnit"];
             /**
-             * Format: uint16
+             * Format: int32
              * @description The period that a search covers; 5 by default. PromQL has its own ranges.
              */
             window_minutes: number | null;
@@ -5877,7 +5794,7 @@ export interface components {
             words: string | null;
         };
         OperationFigures: {
-            /** Format: uint64 */
+            /** Format: int64 */
             errors: number;
             /** @description The name is that of a gateway's route. Its spans have it in `outrigger.route`. */
             is_route: boolean;
@@ -5905,11 +5822,11 @@ export interface components {
              * @description Over the part of the range since the oldest stored span; null while that is under ten seconds.
              */
             rate_per_s: number | null;
-            /** Format: uint64 */
+            /** Format: int64 */
             requests: number;
             service: string;
             /**
-             * Format: uint64
+             * Format: int64
              * @description All spans, whether requests or not.
              */
             spans: number;
@@ -5927,7 +5844,7 @@ export interface components {
              */
             sampled?: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that were examined.
              */
             scanned: number;
@@ -5937,7 +5854,7 @@ export interface components {
         OutcomeCount: {
             /** @enum {string} */
             outcome: "served" | "upstream_failed" | "upstream_unreachable" | "breaker_open" | "fallback" | "rate_limited" | "unauthorised" | "no_route" | "client_gave_up" | "gateway_failed";
-            /** Format: uint64 */
+            /** Format: int64 */
             requests: number;
         };
         /** @description One chart or table. */
@@ -5945,7 +5862,7 @@ export interface components {
             /** @description The fields that `records` shows beside the message, or the column that the `chart` of a search draws. */
             columns?: string[];
             /**
-             * Format: uint8
+             * Format: int32
              * @description In rows.
              * @default 1
              */
@@ -5967,7 +5884,7 @@ export interface components {
             /** @description The unit of PromQL values. Without it, the name of the metric decides. */
             unit?: components["schemas"]["PanelUnit"];
             /**
-             * Format: uint8
+             * Format: int32
              * @description In twelfths of the page.
              * @default 6
              */
@@ -5990,15 +5907,7 @@ export interface components {
             message: string;
             /** @description The title of the panel. */
             panel: string;
-            /**
-             * @description The same in each language.
-             * @default {
-             *       "arguments": {},
-             *       "code": null,
-             *       "en": "",
-             *       "ko": ""
-             *     }
-             */
+            /** @description The same in each language. */
             wording: components["schemas"]["Wording"];
         };
         /** @description A further PromQL query on a chart. */
@@ -6025,19 +5934,19 @@ export interface components {
         PanelUnit: "bytes" | "bytes_per_second" | "seconds" | "milliseconds" | "ratio" | "per_second" | "cores" | "count";
         PartCounts: {
             /**
-             * Format: uint64
+             * Format: int64
              * @description Parts of the tenant.
              */
             all: number;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Parts outside the time range, or whose records arrived too early.
              */
             skipped_by_time: number;
         };
         /** @description The parts on disk: for all tenants with the admin scope, otherwise for the caller's tenant. */
         PartsState: {
-            /** Format: uint64 */
+            /** Format: int64 */
             bytes: number;
             /**
              * Format: double
@@ -6045,7 +5954,7 @@ export interface components {
              */
             bytes_per_day: number | null;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Parts whose index is damaged; searches read their records instead.
              */
             damaged_indexes: number;
@@ -6055,22 +5964,22 @@ export interface components {
              */
             days_left: number | null;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Deleted records that are still to be removed.
              */
             hidden_records: number;
-            /** Format: uint64 */
+            /** Format: int64 */
             parts: number;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Damaged parts, which are not searched.
              */
             quarantined: number;
-            /** Format: uint64 */
+            /** Format: int64 */
             records: number;
         };
         Pattern: {
-            /** Format: uint64 */
+            /** Format: int64 */
             count: number;
             /** @description The newest message with this pattern. */
             example: string;
@@ -6083,7 +5992,7 @@ export interface components {
             /** @description The record of that message. */
             record: components["schemas"]["AnyRecord"] | null;
             /**
-             * Format: uint
+             * Format: int64
              * @description How many shapes the pattern joins.
              */
             shape_count: number;
@@ -6091,6 +6000,56 @@ export interface components {
             shapes: components["schemas"]["Shape"][];
             /** @description The count in each bucket. */
             trend: number[];
+        };
+        PatternFinding: {
+            baseline: components["schemas"]["Range"] | null;
+            /**
+             * Format: int64
+             * @description Records in `baseline`.
+             */
+            before: number;
+            counted: components["schemas"]["Range"] | null;
+            /** @default  */
+            id: string;
+            /**
+             * @description The id of its incident.
+             * @default
+             */
+            incident: string;
+            /** @description Whether its level is below error. Older incident files lack it. */
+            is_warning?: boolean;
+            /**
+             * @description The pattern with the values that all its records share, and `…` for the rest. For exceptions it is their type and
+             *     message, and for access logs their statuses and path.
+             */
+            message: string;
+            /** @description With `<_>` for the parts that can vary. */
+            pattern: string;
+            /** @description The query for its records. */
+            q: string;
+            /** @description The newest record. */
+            record: components["schemas"]["Record"] | null;
+            /**
+             * Format: int64
+             * @description Records in `counted`.
+             */
+            records: number;
+            /**
+             * @description Set for an exception that was resolved and has occurred again: the signal that `q` searches.
+             * @enum {string}
+             */
+            returned_in?: "logs" | "spans";
+            service: string;
+            shared: components["schemas"]["SharedAttribute"][];
+            /** Format: date-time */
+            since: string;
+            /**
+             * Format: date-time
+             * @description The time of its last record; null while it continues.
+             */
+            until: string | null;
+            /** @description The finding as one line in each language, without its service. An incident file does not store it. */
+            wording?: components["schemas"]["Wording"];
         };
         /** @description Patterns with their counts. Trends and records may be missing when the response is cut short. */
         Patterns: {
@@ -6102,7 +6061,7 @@ export interface components {
             has_more: boolean;
             /** Format: double */
             interval_ms: number;
-            /** Format: uint64 */
+            /** Format: int64 */
             matched: number;
             /** @description The collectors whose data may be missing. Absent when there are none. */
             missing?: components["schemas"]["MissingCollector"][];
@@ -6113,7 +6072,7 @@ export interface components {
              */
             sampled?: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that were examined.
              */
             scanned: number;
@@ -6131,7 +6090,7 @@ export interface components {
             node: string;
             restart_reason: string;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Within the range.
              */
             restarts: number | null;
@@ -6186,15 +6145,7 @@ export interface components {
              *     `node_not_ready`, `node_pressure`: the pods on the node. Otherwise the share that is in use, from 0 to 1.
              */
             value: number;
-            /**
-             * @description The same in each language.
-             * @default {
-             *       "arguments": {},
-             *       "code": null,
-             *       "en": "",
-             *       "ko": ""
-             *     }
-             */
+            /** @description The same in each language. */
             wording: components["schemas"]["Wording"];
         };
         /** @description Where a fault of the infrastructure is, and its figures. */
@@ -6250,12 +6201,12 @@ export interface components {
             /** @description Requests that the proxy refused. */
             refused: components["schemas"]["ProxyRefusals"][];
             /**
-             * Format: uint64
+             * Format: int64
              * @description Inbound and outbound requests that the proxy handled.
              */
             requests: number;
             /**
-             * Format: uint64
+             * Format: int64
              * @description The number of retries.
              */
             retries: number;
@@ -6263,7 +6214,7 @@ export interface components {
         ProxyRefusals: {
             /** @enum {string} */
             reason: "circuit_breaker" | "rate_limit" | "unauthorised" | "no_healthy_host" | "no_route";
-            /** Format: uint64 */
+            /** Format: int64 */
             requests: number;
         };
         /** @description A table or records, depending on the pipes. */
@@ -6279,7 +6230,7 @@ export interface components {
             /** @description There are more rows than `limit`. */
             has_more: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that reached the first pipe that combines rows. If only the newest are needed, reading stops once they are found.
              */
             matched: number;
@@ -6293,7 +6244,7 @@ export interface components {
              */
             sampled?: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that were examined.
              */
             scanned: number;
@@ -6327,12 +6278,12 @@ export interface components {
         /** @description The position of an error in the query text, in bytes. */
         QuerySpan: {
             /**
-             * Format: uint
+             * Format: int64
              * @description Exclusive.
              */
             end: number;
             /**
-             * Format: uint
+             * Format: int64
              * @description Inclusive.
              */
             start: number;
@@ -6349,7 +6300,7 @@ export interface components {
             /** @description There are more rows than `limit`. */
             has_more: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that reached the first pipe that combines rows. If only the newest are needed, reading stops once they are found.
              */
             matched: number;
@@ -6364,7 +6315,7 @@ export interface components {
              */
             sampled?: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that were examined.
              */
             scanned: number;
@@ -6394,7 +6345,7 @@ export interface components {
         };
         ReceiverFailure: {
             reason: string;
-            /** Format: uint64 */
+            /** Format: int64 */
             seconds_ago: number;
         };
         ReceiverHealth: {
@@ -6411,14 +6362,14 @@ export interface components {
             };
             attributes_repeated?: components["schemas"]["RepeatedAttribute"][];
             body: components["schemas"]["AnyValue"];
-            /** Format: uint32 */
+            /** Format: int64 */
             dropped_attributes_count?: number;
             event_name?: string;
             /** @description The fields that pipes computed for this record. */
             fields?: {
                 [key: string]: components["schemas"]["AnyCell"];
             };
-            /** Format: uint32 */
+            /** Format: int64 */
             flags?: number;
             /** @description Identifies the record within its tenant and signal. As a `cursor` it selects the older records. */
             id: string;
@@ -6436,7 +6387,7 @@ export interface components {
             /** @description The order of arrival at its collector. */
             sequence: string;
             service?: string;
-            /** Format: uint8 */
+            /** Format: int32 */
             severity_number?: number;
             severity_text?: string;
             /** @description 16 hexadecimal digits. */
@@ -6449,13 +6400,13 @@ export interface components {
         };
         /** @description Records by what became of them. The others are in flight. */
         RecordTotals: {
-            /** Format: uint64 */
+            /** Format: int64 */
             dropped: number;
-            /** Format: uint64 */
+            /** Format: int64 */
             received: number;
-            /** Format: uint64 */
+            /** Format: int64 */
             rejected: number;
-            /** Format: uint64 */
+            /** Format: int64 */
             stored: number;
         };
         RefusedAlert: {
@@ -6472,9 +6423,9 @@ export interface components {
             time: string;
         };
         RefusedCount: {
-            /** Format: uint64 */
+            /** Format: int64 */
             bytes: number;
-            /** Format: uint64 */
+            /** Format: int64 */
             requests: number;
         };
         /** @description Refused requests that differ only in their time. */
@@ -6495,7 +6446,7 @@ export interface components {
             reason: string;
             /** @description How to fix it. */
             remedy: string;
-            /** Format: uint64 */
+            /** Format: int64 */
             requests: number;
             tenant: string;
             /**
@@ -6507,7 +6458,13 @@ export interface components {
         RefusedRequests: {
             refused: components["schemas"]["RefusedRequest"][];
         };
-        /** @description How a trace relates to the requested one. */
+        /**
+         * @description How a trace relates to the requested one.
+         *     - `asked`: It is the requested trace.
+         *     - `before`: The requested trace links to it: for example, it published the message.
+         *     - `after`: It links to the requested trace.
+         * @enum {string}
+         */
         Relation: "asked" | "before" | "after";
         Release: {
             /** @description The query for its records and spans. */
@@ -6527,13 +6484,13 @@ export interface components {
         };
         Replay: {
             /**
-             * Format: uint64
+             * Format: int64
              * @description The total number of entries to replay. Requires the admin scope.
              */
             entries?: number;
             is_replaying: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Entries of the write-ahead log that were read since the start. Requires the admin scope.
              */
             replayed_entries?: number;
@@ -6576,11 +6533,11 @@ export interface components {
             tenants: string[];
         };
         RetriedAlerts: {
-            /** Format: uint */
+            /** Format: int64 */
             retried: number;
         };
         RetriedRequests: {
-            /** Format: uint */
+            /** Format: int64 */
             retried: number;
         };
         RootSpan: {
@@ -6590,41 +6547,41 @@ export interface components {
         };
         RowGroupCounts: {
             /**
-             * Format: uint64
+             * Format: int64
              * @description Row groups of the parts that were not skipped.
              */
             all: number;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Served from precomputed counts, without reading records.
              */
             counted_in_advance: number;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Not read because the response was already full, or was cut short.
              */
             not_reached: number;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Row groups of which columns were read.
              */
             read: number;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Of these, the ones whose message texts were not needed: shapes or other columns decided.
              */
             read_without_texts: number;
-            /** Format: uint64 */
+            /** Format: int64 */
             skipped_by_time: number;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Skipped because their index shows that no word, stream or field name matches.
              */
             skipped_by_words: number;
         };
         Rule: {
             /**
-             * Format: uint32
+             * Format: int64
              * @description Always 0.
              */
             evaluationTime: number;
@@ -6665,17 +6622,17 @@ export interface components {
         /** @description What one rule did, or would do. */
         RuleEffect: {
             /**
-             * Format: uint64
+             * Format: int64
              * @description Those of them that it dropped, or did not keep in its sample.
              */
             dropped: number;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Those of them that it left unchanged, because a step failed.
              */
             failed: number;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that its query selected.
              */
             matched: number;
@@ -6694,10 +6651,7 @@ export interface components {
             dropped_by: string | null;
             /** @description Its time, level, service and body, and each other field that changes. */
             fields: components["schemas"]["FieldChange"][];
-            /**
-             * @description The same in each language.
-             * @default []
-             */
+            /** @description The same in each language. */
             problem_wordings: components["schemas"]["Wording"][];
             /** @description The rules that fail on it, each as its name, a colon and the reason. */
             problems: string[];
@@ -6717,7 +6671,7 @@ export interface components {
             /** Format: date-time */
             lastEvaluation: string;
             /**
-             * Format: uint
+             * Format: int64
              * @description Maximum number of series per rule; 0 means no limit.
              */
             limit: number;
@@ -6756,7 +6710,7 @@ export interface components {
         };
         RulesCheck: {
             /**
-             * Format: uint
+             * Format: int64
              * @description Where to continue; `null` after the last rule.
              */
             next: number | null;
@@ -6775,7 +6729,7 @@ export interface components {
             /** @description Some records of the sample. Different outcomes take turns. */
             examples: components["schemas"]["RuleExample"][];
             /**
-             * Format: uint64
+             * Format: int64
              * @description Stored records in the range that a rule's query selects.
              */
             matched: number;
@@ -6791,7 +6745,7 @@ export interface components {
             /** @description What the rules would drop of each signal that they apply to. */
             shares: components["schemas"]["DroppedShare"][];
             /**
-             * Format: uint64
+             * Format: int64
              * @description The even sample of them that the rules were tried on.
              */
             tried: number;
@@ -6813,7 +6767,7 @@ export interface components {
             /** @enum {string} */
             name: "heap" | "heap_after_gc" | "gc_time" | "gc_count" | "threads" | "workers" | "pool" | "pool_waiting" | "breakers" | "memory" | "cpu";
             /**
-             * Format: uint
+             * Format: int64
              * @description How many lower lines are left out.
              */
             omitted: number;
@@ -6887,7 +6841,7 @@ export interface components {
             cut_short: components["schemas"]["CutShortReason"];
             explain?: components["schemas"]["Explanation"];
             /**
-             * Format: uint64
+             * Format: int64
              * @description Matches among the scanned records. The search stops when the response is full, so there may be more.
              */
             matched: number;
@@ -6908,14 +6862,14 @@ export interface components {
              */
             sampled?: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that were examined.
              */
             scanned: number;
             /** Format: double */
             took_ms: number;
             /**
-             * Format: uint64
+             * Format: int64
              * @description With `count`: all matches in the range. Absent if the count was cut short.
              */
             total?: number;
@@ -6953,7 +6907,7 @@ export interface components {
         SenderProblem: "no_service" | "no_level" | "unread_level" | "no_trace_id" | "no_logs" | "not_instrumented" | "no_duration" | "not_sampled" | "no_route" | "failures_as_info" | "status_before_failure" | "failed_counts_all" | "two_writers" | "colliding_resources" | "forked_workers" | "composite_sampler" | "coarse_histogram" | "negative_connections" | "too_many_names" | "series_limit";
         SeriesDeleteAnswer: {
             /**
-             * Format: uint
+             * Format: int64
              * @description Series whose samples in the range were deleted by this request.
              */
             deleted: number;
@@ -6963,7 +6917,7 @@ export interface components {
                 [key: string]: string;
             }[];
             /**
-             * Format: uint
+             * Format: int64
              * @description Matching series.
              */
             matched: number;
@@ -6979,7 +6933,7 @@ export interface components {
             };
         };
         ServiceBucket: {
-            /** Format: uint64 */
+            /** Format: int64 */
             errors: number;
             /**
              * Format: int64
@@ -6990,10 +6944,10 @@ export interface components {
             p95_nano: number;
             /** Format: int64 */
             p99_nano: number;
-            /** Format: uint64 */
+            /** Format: int64 */
             requests: number;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Requests that did not fail and took about three times as long as the 99th percentile of their operation in the
              *     fastest period of the range, and at least 10 ms.
              */
@@ -7002,7 +6956,7 @@ export interface components {
             start: string;
         };
         ServiceFigures: {
-            /** Format: uint64 */
+            /** Format: int64 */
             errors: number;
             /**
              * Format: date-time
@@ -7025,11 +6979,11 @@ export interface components {
              * @description Over the part of the range since the oldest stored span; null while that is under ten seconds.
              */
             rate_per_s: number | null;
-            /** Format: uint64 */
+            /** Format: int64 */
             requests: number;
             service: string;
             /**
-             * Format: uint64
+             * Format: int64
              * @description All spans, whether requests or not.
              */
             spans: number;
@@ -7048,7 +7002,7 @@ export interface components {
              */
             sampled?: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that were examined.
              */
             scanned: number;
@@ -7065,7 +7019,7 @@ export interface components {
              * @description In cores.
              */
             cpu: number | null;
-            /** Format: uint64 */
+            /** Format: int64 */
             errors: number;
             /** Format: date-time */
             first_time: string;
@@ -7110,7 +7064,7 @@ export interface components {
              * @description Over the part of the range since the oldest stored span; null while that is under ten seconds.
              */
             rate_per_s: number | null;
-            /** Format: uint64 */
+            /** Format: int64 */
             requests: number;
             /** @description Those within the range, the oldest first. Null if no metric would show them. */
             restarts: components["schemas"]["Restart"][] | null;
@@ -7131,7 +7085,7 @@ export interface components {
             cut_short: components["schemas"]["CutShortReason"];
             explain?: components["schemas"]["Explanation"];
             /**
-             * Format: uint
+             * Format: int64
              * @description All of them, with those beyond `limit`.
              */
             instance_count: number;
@@ -7148,7 +7102,7 @@ export interface components {
             q_metrics: string;
             range: components["schemas"]["Range"];
             /**
-             * Format: uint
+             * Format: int64
              * @description Those that had not ended at the end of the range.
              */
             running_count: number;
@@ -7158,7 +7112,7 @@ export interface components {
              */
             sampled?: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that were examined.
              */
             scanned: number;
@@ -7191,7 +7145,7 @@ export interface components {
              */
             sampled?: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that were examined.
              */
             scanned: number;
@@ -7205,7 +7159,7 @@ export interface components {
         ServiceVersion: {
             /** Format: date-time */
             first_time: string;
-            /** Format: uint */
+            /** Format: int64 */
             instance_count: number;
             /** Format: date-time */
             last_time: string;
@@ -7229,7 +7183,7 @@ export interface components {
              */
             sampled?: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that were examined.
              */
             scanned: number;
@@ -7237,7 +7191,16 @@ export interface components {
             /** Format: double */
             took_ms: number;
         };
-        /** @description Why a session ended. */
+        /**
+         * @description Why a session ended.
+         *     - `expired`: The session has reached `collector.sign_in.max_age`.
+         *     - `signed_out`: The user signed out.
+         *     - `token_revoked`: Its token was removed from the token file, or lost the scope `query`.
+         *     - `provider_ended`: The identity provider no longer confirms the session.
+         *     - `role_lost`: The user's groups no longer grant a role.
+         *     - `unknown`: The session is unknown to the server.
+         * @enum {string}
+         */
         SessionEnding: "expired" | "signed_out" | "token_revoked" | "provider_ended" | "role_lost" | "unknown";
         /** @description The current session and the available sign-in methods. */
         SessionState: {
@@ -7252,7 +7215,7 @@ export interface components {
             takes_tokens: boolean;
         };
         Shape: {
-            /** Format: uint64 */
+            /** Format: int64 */
             count: number;
             shape: string;
         };
@@ -7260,12 +7223,12 @@ export interface components {
         SharedAttribute: {
             field: string;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that were sampled: the newest ones.
              */
             of: number;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that have the value.
              */
             records: number;
@@ -7291,7 +7254,7 @@ export interface components {
             link: string | null;
             name: string;
             /**
-             * Format: uint
+             * Format: int64
              * @description The `id` of its rule.
              */
             rule: number;
@@ -7299,10 +7262,7 @@ export interface components {
             sent_by: string | null;
             /** @description The ID of the matching silence that expires last. */
             silence: string | null;
-            /**
-             * @description The IDs of all active and scheduled silences that match it. Empty with `brief`.
-             * @default []
-             */
+            /** @description The IDs of all active and scheduled silences that match it. Empty with `brief`. */
             silences: string[];
             /**
              * Format: date-time
@@ -7326,7 +7286,7 @@ export interface components {
         };
         ShownRule: {
             /**
-             * Format: uint
+             * Format: int64
              * @description Its pending, firing and silenced alerts, whether they match or not.
              */
             alerts: number;
@@ -7340,7 +7300,7 @@ export interface components {
             for_seconds: number;
             group: string;
             /**
-             * Format: uint
+             * Format: int64
              * @description Valid within this response.
              */
             id: number;
@@ -7362,10 +7322,7 @@ export interface components {
              * @enum {string}
              */
             signal: "metrics" | "logql" | "logs" | "spans";
-            /**
-             * @description The IDs of the active and scheduled silences that match its name and its own labels.
-             * @default []
-             */
+            /** @description The IDs of the active and scheduled silences that match its name and its own labels. */
             silences: string[];
             /**
              * Format: double
@@ -7380,7 +7337,7 @@ export interface components {
             /** @description The collectors whose data may be missing. Absent when there are none. */
             missing?: components["schemas"]["MissingCollector"][];
             /**
-             * Format: uint64
+             * Format: int64
              * @description Its stored requests, or its log records if it has no requests.
              */
             observations: number;
@@ -7391,7 +7348,7 @@ export interface components {
              */
             sampled?: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that were examined.
              */
             scanned: number;
@@ -7399,9 +7356,9 @@ export interface components {
             took_ms: number;
         };
         SideCounts: {
-            /** Format: uint64 */
+            /** Format: int64 */
             others: number;
-            /** Format: uint64 */
+            /** Format: int64 */
             selected: number;
         };
         /** @description Nanoseconds; null for a side without spans. */
@@ -7415,7 +7372,7 @@ export interface components {
             /** @description The query for its records and spans. */
             q: string;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Its log records; counted only if it has no requests.
              */
             records: number;
@@ -7466,7 +7423,7 @@ export interface components {
             /** @description The groups that the provider reported; the list may be truncated. */
             groups: string[];
             /**
-             * Format: uint
+             * Format: int64
              * @description The number of groups omitted from `groups`.
              */
             more_groups: number;
@@ -7489,7 +7446,7 @@ export interface components {
         };
         Silence: {
             /**
-             * Format: uint
+             * Format: int64
              * @description How many pending and firing alerts it matches.
              */
             alerts: number;
@@ -7591,10 +7548,7 @@ export interface components {
         SloList: {
             /** @description Whether the caller has the scope `alerts`. */
             may_change: boolean;
-            /**
-             * @description The same in each language.
-             * @default []
-             */
+            /** @description The same in each language. */
             problem_wordings: components["schemas"]["Wording"][];
             /** @description Why SLOs or requests may be missing. */
             problems: string[];
@@ -7654,11 +7608,11 @@ export interface components {
             /** @description The query that selects its slow spans. */
             selected: string;
             service: string;
-            /** Format: uint64 */
+            /** Format: int64 */
             slow: number;
             /** Format: int64 */
             slow_from_nano: number;
-            /** Format: uint64 */
+            /** Format: int64 */
             spans: number;
         };
         /** @description The resource and the instrumentation scope that sent a record. */
@@ -7675,11 +7629,11 @@ export interface components {
                 [key: string]: components["schemas"]["AnyValue"];
             };
             attributes_repeated?: components["schemas"]["RepeatedAttribute"][];
-            /** Format: uint32 */
+            /** Format: int64 */
             dropped_attributes_count?: number;
-            /** Format: uint32 */
+            /** Format: int64 */
             dropped_events_count?: number;
-            /** Format: uint32 */
+            /** Format: int64 */
             dropped_links_count?: number;
             /** @description The duration with a unit, as written in queries. */
             duration: string;
@@ -7697,7 +7651,7 @@ export interface components {
             fields?: {
                 [key: string]: components["schemas"]["AnyCell"];
             };
-            /** Format: uint32 */
+            /** Format: int64 */
             flags?: number;
             /** @description Identifies the record within its tenant and signal. As a `cursor` it selects the older records. */
             id: string;
@@ -7716,7 +7670,7 @@ export interface components {
             sequence: string;
             service?: string;
             /**
-             * Format: uint
+             * Format: int64
              * @description With `compact=true`: the index of its resource and scope in `sources`.
              */
             source?: number;
@@ -7760,7 +7714,7 @@ export interface components {
              */
             sampled?: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that were examined.
              */
             scanned: number;
@@ -7772,7 +7726,7 @@ export interface components {
             attributes?: {
                 [key: string]: components["schemas"]["AnyValue"];
             };
-            /** Format: uint32 */
+            /** Format: int64 */
             dropped_attributes_count?: number;
             name?: string;
             /** Format: date-time */
@@ -7783,9 +7737,9 @@ export interface components {
             attributes?: {
                 [key: string]: components["schemas"]["AnyValue"];
             };
-            /** Format: uint32 */
+            /** Format: int64 */
             dropped_attributes_count?: number;
-            /** Format: uint32 */
+            /** Format: int64 */
             flags?: number;
             span_id?: string;
             trace_id?: string;
@@ -7793,7 +7747,7 @@ export interface components {
         };
         SqlStatement: {
             /**
-             * Format: uint64
+             * Format: int64
              * @description The rows that it returned, in all its runs.
              */
             rows: number;
@@ -7806,10 +7760,10 @@ export interface components {
             function: string;
             /** @description False if the stack trace has only frames of libraries; this is then the innermost one. */
             is_application: boolean;
-            /** Format: uint32 */
+            /** Format: int64 */
             line: number | null;
             /**
-             * Format: uint
+             * Format: int64
              * @description The index of its line in the example's stack trace, from 0.
              */
             stack_line: number;
@@ -7817,11 +7771,11 @@ export interface components {
         Statement: {
             /** @description Up to ten operations. Empty if the sample has none of its requests, or if it runs outside requests. */
             callers: components["schemas"]["StatementCaller"][];
-            /** Format: uint64 */
+            /** Format: int64 */
             calls: number;
             /** @description Its node in the service graph, such as `postgresql/shop`; empty if the spans name none. */
             database: string;
-            /** Format: uint64 */
+            /** Format: int64 */
             errors: number;
             /** @description More operations ran it than `callers` lists. */
             has_more_callers: boolean;
@@ -7840,7 +7794,7 @@ export interface components {
             /** @description Without comments, with `?` for each value and `(?)` for each list of values. */
             text: string;
             /**
-             * Format: uint64
+             * Format: int64
              * @description The sum of the durations.
              */
             total_nano: number;
@@ -7852,25 +7806,25 @@ export interface components {
         /** @description The requests of one operation that ran a statement. */
         StatementCaller: {
             /**
-             * Format: uint64
+             * Format: int64
              * @description Calls per request.
              */
             calls_p50: number;
-            /** Format: uint64 */
+            /** Format: int64 */
             calls_p90: number;
             /** @description At least 5 calls per request at the median, or 10 at the 90th percentile. */
             is_n_plus_one: boolean;
             /** @description Empty for rare names. */
             operation: string;
             /**
-             * Format: uint64
+             * Format: int64
              * @description How many requests were counted.
              */
             requests: number;
             service: string;
         };
         StatementService: {
-            /** Format: uint64 */
+            /** Format: int64 */
             calls: number;
             service: string;
         };
@@ -7888,7 +7842,7 @@ export interface components {
              */
             sampled?: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that were examined.
              */
             scanned: number;
@@ -7897,18 +7851,18 @@ export interface components {
             /** Format: double */
             took_ms: number;
             /**
-             * Format: uint
+             * Format: int64
              * @description The number of all statements, with those beyond `limit`.
              */
             total: number;
             /**
-             * Format: uint64
+             * Format: int64
              * @description The time of all statements.
              */
             total_nano: number;
         };
         StepComparison: {
-            /** Format: uint32 */
+            /** Format: int64 */
             depth: number;
             /** @description As in the journey of a trace. */
             kind: string;
@@ -7924,7 +7878,7 @@ export interface components {
         /** @description What takes the most space in a time range. All figures are estimates from an even sample. */
         StorageUsage: {
             /**
-             * Format: uint64
+             * Format: int64
              * @description The stored bytes of all logs and spans in the range.
              */
             bytes: number;
@@ -7961,9 +7915,9 @@ export interface components {
         };
         /** @description A result is incomplete when its job is not completed. */
         TempoProgress: {
-            /** Format: uint32 */
+            /** Format: int64 */
             completedJobs: number;
-            /** Format: uint32 */
+            /** Format: int64 */
             totalJobs: number;
         };
         TempoSample: {
@@ -7987,9 +7941,9 @@ export interface components {
             value?: number;
         };
         TempoServiceStats: {
-            /** Format: uint64 */
+            /** Format: int64 */
             errorCount: number;
-            /** Format: uint64 */
+            /** Format: int64 */
             spanCount: number;
         };
         TempoSpan: {
@@ -8003,12 +7957,12 @@ export interface components {
         TempoSpanSet: {
             /** @description The values of `by` and of aggregates. */
             attributes?: unknown[];
-            /** Format: uint64 */
+            /** Format: int64 */
             matched: number;
             spans: components["schemas"]["TempoSpan"][];
         };
         TempoTrace: {
-            /** Format: uint32 */
+            /** Format: int64 */
             durationMs: number;
             /** @description While the root is missing, the first span names the trace. */
             rootServiceName: string;
@@ -8039,7 +7993,7 @@ export interface components {
             /** @description The receiver's name. */
             receiver: string;
             /**
-             * Format: uint16
+             * Format: int32
              * @description The HTTP status of its response; `null` if there was none.
              */
             status: number | null;
@@ -8091,10 +8045,10 @@ export interface components {
             totals: components["schemas"]["TraceTotals"];
         };
         TraceService: {
-            /** Format: uint64 */
+            /** Format: int64 */
             errors: number;
             service: string;
-            /** Format: uint64 */
+            /** Format: int64 */
             spans: number;
         };
         TraceSummary: {
@@ -8106,21 +8060,21 @@ export interface components {
              */
             duration_nano: number;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Spans that failed.
              */
             errors: number;
             /** @description Only while `root` is null: its first span, which names the trace instead. */
             first?: components["schemas"]["RootSpan"];
             /**
-             * Format: uint64
+             * Format: int64
              * @description In a search: the spans that match the query.
              */
             matched?: number;
             /** @description Its first span without a parent; null while that is missing. */
             root: components["schemas"]["RootSpan"] | null;
             services: components["schemas"]["TraceService"][];
-            /** Format: uint64 */
+            /** Format: int64 */
             spans: number;
             /**
              * Format: date-time
@@ -8132,9 +8086,9 @@ export interface components {
             trace_id: string;
         };
         TraceTotals: {
-            /** Format: uint */
+            /** Format: int64 */
             differences: number;
-            /** Format: uint */
+            /** Format: int64 */
             steps: number;
         };
         Traces: {
@@ -8153,7 +8107,7 @@ export interface components {
              */
             sampled?: boolean;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Records that were examined.
              */
             scanned: number;
@@ -8183,9 +8137,9 @@ export interface components {
             labels: {
                 [key: string]: string;
             };
-            patterns: components["schemas"]["NewPattern"][];
+            patterns: components["schemas"]["PatternFinding"][];
             /**
-             * Format: uint8
+             * Format: int32
              * @description How often it has come back.
              */
             recurrences: number;
@@ -8224,7 +8178,7 @@ export interface components {
         /** @description A group of records. */
         UsageRow: {
             /**
-             * Format: uint64
+             * Format: int64
              * @description Compressed, with their share of the indexes.
              */
             bytes: number;
@@ -8232,7 +8186,7 @@ export interface components {
             pattern: string | null;
             /** @description The search that finds them. */
             query: string;
-            /** Format: uint64 */
+            /** Format: int64 */
             records: number;
             /** @description A file of ingestion rules that keeps a tenth of them, in this tenant only. */
             rule: string;
@@ -8241,7 +8195,7 @@ export interface components {
             signal: string;
         };
         ValueCount: {
-            /** Format: uint64 */
+            /** Format: int64 */
             count: number;
             value: components["schemas"]["AnyCell"];
         };
@@ -8255,18 +8209,18 @@ export interface components {
         };
         /** @description The write-ahead log, which all signals share. */
         WalState: {
-            /** Format: uint64 */
+            /** Format: int64 */
             failures: number;
-            /** Format: uint64 */
+            /** Format: int64 */
             limit_bytes: number;
-            /** Format: uint64 */
+            /** Format: int64 */
             lost_entries: number;
-            /** Format: uint64 */
+            /** Format: int64 */
             quarantined_bytes: number;
             state: string;
-            /** Format: uint64 */
+            /** Format: int64 */
             syncs: number;
-            /** Format: uint64 */
+            /** Format: int64 */
             used_bytes: number;
         };
         /** @description A text in English and Korean. */
@@ -8287,7 +8241,7 @@ export interface components {
             /** @description In cores. */
             cpu: components["schemas"]["ResourceUsage"];
             /**
-             * Format: uint64
+             * Format: int64
              * @description Null for Jobs and single pods.
              */
             desired: number | null;
@@ -8300,16 +8254,16 @@ export interface components {
             memory: components["schemas"]["ResourceUsage"];
             name: string;
             namespace: string;
-            /** Format: uint */
+            /** Format: int64 */
             pod_count: number;
             /** @description The worst first. */
             problems: components["schemas"]["Problem"][];
-            /** Format: uint64 */
+            /** Format: int64 */
             ready: number | null;
             /** @description Why the container that restarted last had ended, as Kubernetes says it: `OOMKilled`, `Error`. Empty if unknown. */
             restart_reason: string;
             /**
-             * Format: uint64
+             * Format: int64
              * @description Restarts of its current pods within the range.
              */
             restarts: number | null;
@@ -8359,11 +8313,11 @@ export interface operations {
                         data: components["schemas"]["JaegerDependency"][];
                         /** @description Set when `data` is incomplete, so that Grafana does not show half a graph. */
                         errors: components["schemas"]["JaegerError"][] | null;
-                        /** Format: uint32 */
+                        /** Format: int64 */
                         limit: number;
-                        /** Format: uint32 */
+                        /** Format: int64 */
                         offset: number;
-                        /** Format: uint */
+                        /** Format: int64 */
                         total: number;
                         /** @description Says that a search ended at its limit. That is usual, so it is not among the `errors`. */
                         warnings?: string[];
@@ -8434,11 +8388,11 @@ export interface operations {
                         data: components["schemas"]["JaegerOperation"][];
                         /** @description Set when `data` is incomplete, so that Grafana does not show half a graph. */
                         errors: components["schemas"]["JaegerError"][] | null;
-                        /** Format: uint32 */
+                        /** Format: int64 */
                         limit: number;
-                        /** Format: uint32 */
+                        /** Format: int64 */
                         offset: number;
-                        /** Format: uint */
+                        /** Format: int64 */
                         total: number;
                         /** @description Says that a search ended at its limit. That is usual, so it is not among the `errors`. */
                         warnings?: string[];
@@ -8470,11 +8424,11 @@ export interface operations {
                         data: string[];
                         /** @description Set when `data` is incomplete, so that Grafana does not show half a graph. */
                         errors: components["schemas"]["JaegerError"][] | null;
-                        /** Format: uint32 */
+                        /** Format: int64 */
                         limit: number;
-                        /** Format: uint32 */
+                        /** Format: int64 */
                         offset: number;
-                        /** Format: uint */
+                        /** Format: int64 */
                         total: number;
                         /** @description Says that a search ended at its limit. That is usual, so it is not among the `errors`. */
                         warnings?: string[];
@@ -8507,11 +8461,11 @@ export interface operations {
                         data: string[];
                         /** @description Set when `data` is incomplete, so that Grafana does not show half a graph. */
                         errors: components["schemas"]["JaegerError"][] | null;
-                        /** Format: uint32 */
+                        /** Format: int64 */
                         limit: number;
-                        /** Format: uint32 */
+                        /** Format: int64 */
                         offset: number;
-                        /** Format: uint */
+                        /** Format: int64 */
                         total: number;
                         /** @description Says that a search ended at its limit. That is usual, so it is not among the `errors`. */
                         warnings?: string[];
@@ -8557,11 +8511,11 @@ export interface operations {
                         data: components["schemas"]["JaegerTrace"][];
                         /** @description Set when `data` is incomplete, so that Grafana does not show half a graph. */
                         errors: components["schemas"]["JaegerError"][] | null;
-                        /** Format: uint32 */
+                        /** Format: int64 */
                         limit: number;
-                        /** Format: uint32 */
+                        /** Format: int64 */
                         offset: number;
-                        /** Format: uint */
+                        /** Format: int64 */
                         total: number;
                         /** @description Says that a search ended at its limit. That is usual, so it is not among the `errors`. */
                         warnings?: string[];
@@ -8596,11 +8550,11 @@ export interface operations {
                         data: components["schemas"]["JaegerTrace"][];
                         /** @description Set when `data` is incomplete, so that Grafana does not show half a graph. */
                         errors: components["schemas"]["JaegerError"][] | null;
-                        /** Format: uint32 */
+                        /** Format: int64 */
                         limit: number;
-                        /** Format: uint32 */
+                        /** Format: int64 */
                         offset: number;
-                        /** Format: uint */
+                        /** Format: int64 */
                         total: number;
                         /** @description Says that a search ended at its limit. That is usual, so it is not among the `errors`. */
                         warnings?: string[];
@@ -8695,7 +8649,7 @@ export interface operations {
                 };
                 content: {
                     "application/json": {
-                        data: null;
+                        data: unknown;
                         infos?: string[];
                         /** @description Always `success`. */
                         status: string;
@@ -8755,7 +8709,7 @@ export interface operations {
                 };
                 content: {
                     "application/json": {
-                        data: null;
+                        data: unknown;
                         infos?: string[];
                         /** @description Always `success`. */
                         status: string;
@@ -9288,7 +9242,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["Collectors"];
+                    "application/json": components["schemas"]["CollectorList"];
                 };
             };
             401: components["responses"]["Error"];
@@ -9377,24 +9331,24 @@ export interface operations {
                         };
                     } | {
                         edit_panel: {
-                            /** Format: uint8 */
+                            /** Format: int32 */
                             height?: number | null;
-                            /** Format: uint */
+                            /** Format: int64 */
                             panel: number;
                             title?: string | null;
-                            /** Format: uint8 */
+                            /** Format: int32 */
                             width?: number | null;
                         };
                     } | {
                         move_panel: {
-                            /** Format: uint */
+                            /** Format: int64 */
                             panel: number;
-                            /** Format: uint */
+                            /** Format: int64 */
                             to: number;
                         };
                     } | {
                         remove_panel: {
-                            /** Format: uint */
+                            /** Format: int64 */
                             panel: number;
                         };
                     };
@@ -9511,7 +9465,7 @@ export interface operations {
                         /** @description The fields that `records` shows beside the message, or the column that the `chart` of a search draws. */
                         columns?: string[];
                         /**
-                         * Format: uint8
+                         * Format: int32
                          * @description In rows.
                          * @default 1
                          */
@@ -9555,7 +9509,7 @@ export interface operations {
                          */
                         unit?: "bytes" | "bytes_per_second" | "seconds" | "milliseconds" | "ratio" | "per_second" | "cores" | "count" | null;
                         /**
-                         * Format: uint8
+                         * Format: int32
                          * @description In twelfths of the page.
                          * @default 6
                          */
@@ -9669,7 +9623,7 @@ export interface operations {
                         /** @description The query for its records and spans. */
                         q: string;
                         /**
-                         * Format: uint64
+                         * Format: int64
                          * @description Its log records; counted only if it has no requests.
                          */
                         records: number;
@@ -9711,7 +9665,7 @@ export interface operations {
                         /** @description The query for its records and spans. */
                         q: string;
                         /**
-                         * Format: uint64
+                         * Format: int64
                          * @description Its log records; counted only if it has no requests.
                          */
                         records: number;
@@ -9978,10 +9932,7 @@ export interface operations {
                     /** @description The author. With authentication, the name of the credential is used instead. */
                     by?: string | null;
                     id: string;
-                    /**
-                     * @description If the fix is not deployed yet: the values of `service.version` that may still throw it.
-                     * @default []
-                     */
+                    /** @description If the fix is not deployed yet: the values of `service.version` that may still throw it. */
                     old_versions?: string[];
                     service: string;
                     title: string;
@@ -10733,20 +10684,13 @@ export interface operations {
         requestBody: {
             content: {
                 "application/json": {
-                    /**
-                     * @description The end of the range, exclusive; open by default.
-                     * @default null
-                     */
-                    end?: (string | number) | null;
-                    /**
-                     * @description Adds `explain` to the response: what was skipped and why, and what was read.
-                     * @default null
-                     */
+                    /** @description The end of the range, exclusive; open by default. */
+                    end?: unknown;
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean | null;
                     /**
-                     * Format: uint
+                     * Format: int64
                      * @description Maximum number of examples.
-                     * @default null
                      */
                     limit?: number | null;
                     /**
@@ -10761,11 +10705,8 @@ export interface operations {
                      *     the last hour.
                      */
                     since?: string | null;
-                    /**
-                     * @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns.
-                     * @default null
-                     */
-                    start?: (string | number) | null;
+                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                    start?: unknown;
                     /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string | null;
                 };
@@ -10908,7 +10849,7 @@ export interface operations {
         parameters: {
             query?: {
                 /** @description The end of the range, exclusive; open by default. */
-                end?: string | number;
+                end?: unknown;
                 /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                 explain?: boolean;
                 /** @description Maximum number of services, and of patterns. */
@@ -10921,7 +10862,7 @@ export interface operations {
                  */
                 since?: string;
                 /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                start?: string | number;
+                start?: unknown;
                 /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                 tz?: string;
             };
@@ -11211,7 +11152,7 @@ export interface operations {
         parameters: {
             query?: {
                 /** @description The end of the range, exclusive; open by default. */
-                end?: string | number;
+                end?: unknown;
                 /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                 explain?: boolean;
                 /** @description Maximum length of each list of fields in the response. */
@@ -11235,7 +11176,7 @@ export interface operations {
                  */
                 slowest?: boolean;
                 /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                start?: string | number;
+                start?: unknown;
                 /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                 tz?: string;
             };
@@ -11313,11 +11254,8 @@ export interface operations {
                      * @default false
                      */
                     dry_run?: boolean;
-                    /**
-                     * @description The end of the range, exclusive.
-                     * @default null
-                     */
-                    end?: (string | number) | null;
+                    /** @description The end of the range, exclusive. */
+                    end?: unknown;
                     /**
                      * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut
                      *     short, or data of another collector is missing. Repeat the request while the response has `has_more` or
@@ -11332,11 +11270,8 @@ export interface operations {
                     q: string;
                     /** @description How far back from now, such as `15m`. Cannot be combined with `start` or `end`. */
                     since?: string | null;
-                    /**
-                     * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
-                     * @default null
-                     */
-                    start?: (string | number) | null;
+                    /** @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`. */
+                    start?: unknown;
                     /** @description The time zone for dates and times without an offset. */
                     tz?: string | null;
                 };
@@ -11346,11 +11281,8 @@ export interface operations {
                      * @default false
                      */
                     dry_run?: boolean;
-                    /**
-                     * @description The end of the range, exclusive.
-                     * @default null
-                     */
-                    end?: (string | number) | null;
+                    /** @description The end of the range, exclusive. */
+                    end?: unknown;
                     /**
                      * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut
                      *     short, or data of another collector is missing. Repeat the request while the response has `has_more` or
@@ -11365,11 +11297,8 @@ export interface operations {
                     q: string;
                     /** @description How far back from now, such as `15m`. Cannot be combined with `start` or `end`. */
                     since?: string | null;
-                    /**
-                     * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
-                     * @default null
-                     */
-                    start?: (string | number) | null;
+                    /** @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`. */
+                    start?: unknown;
                     /** @description The time zone for dates and times without an offset. */
                     tz?: string | null;
                 };
@@ -11456,7 +11385,7 @@ export interface operations {
         parameters: {
             query: {
                 /** @description The end of the range, exclusive; open by default. */
-                end?: string | number;
+                end?: unknown;
                 /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                 explain?: boolean;
                 /** @description The field, as a query names it: `user`, `body.code`, `"my key"`. */
@@ -11471,7 +11400,7 @@ export interface operations {
                  */
                 since?: string;
                 /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                start?: string | number;
+                start?: unknown;
                 /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                 tz?: string;
             };
@@ -11501,7 +11430,7 @@ export interface operations {
         parameters: {
             query?: {
                 /** @description The end of the range, exclusive; open by default. */
-                end?: string | number;
+                end?: unknown;
                 /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                 explain?: boolean;
                 /** @description Maximum number of fields in the response. */
@@ -11516,7 +11445,7 @@ export interface operations {
                  */
                 since?: string;
                 /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                start?: string | number;
+                start?: unknown;
                 /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                 tz?: string;
             };
@@ -11546,7 +11475,7 @@ export interface operations {
         parameters: {
             query?: {
                 /** @description The end of the range, exclusive; open by default. */
-                end?: string | number;
+                end?: unknown;
                 /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                 explain?: boolean;
                 /**
@@ -11562,7 +11491,7 @@ export interface operations {
                  */
                 since?: string;
                 /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                start?: string | number;
+                start?: unknown;
                 /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                 tz?: string;
             };
@@ -11592,7 +11521,7 @@ export interface operations {
         parameters: {
             query?: {
                 /** @description The end of the range, exclusive; open by default. */
-                end?: string | number;
+                end?: unknown;
                 /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                 explain?: boolean;
                 /**
@@ -11610,7 +11539,7 @@ export interface operations {
                  */
                 since?: string;
                 /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                start?: string | number;
+                start?: unknown;
                 /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                 tz?: string;
             };
@@ -11643,7 +11572,7 @@ export interface operations {
                  * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
                  *     of a record of this collector. Not supported with pipes.
                  */
-                after?: string | number;
+                after?: unknown;
                 /**
                  * @description Adds `total`: all matches in the range as of `newest_sequence`, whatever `limit`, `cursor` and `after` are. Pipes
                  *     ignore it.
@@ -11652,7 +11581,7 @@ export interface operations {
                 /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
                 cursor?: string;
                 /** @description The end of the range, exclusive; open by default. */
-                end?: string | number;
+                end?: unknown;
                 /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                 explain?: boolean;
                 /** @description By default, the Accept header decides; the default is `json`. */
@@ -11670,7 +11599,7 @@ export interface operations {
                  */
                 since?: string;
                 /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                start?: string | number;
+                start?: unknown;
                 /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                 tz?: string;
                 /** @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most. */
@@ -11712,26 +11641,18 @@ export interface operations {
                     /**
                      * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
                      *     of a record of this collector. Not supported with pipes.
-                     * @default null
                      */
-                    after?: (string | number) | null;
+                    after?: unknown;
                     /**
                      * @description Adds `total`: all matches in the range as of `newest_sequence`, whatever `limit`, `cursor` and `after` are. Pipes
                      *     ignore it.
-                     * @default null
                      */
                     count?: boolean | null;
                     /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
                     cursor?: string | null;
-                    /**
-                     * @description The end of the range, exclusive; open by default.
-                     * @default null
-                     */
-                    end?: (string | number) | null;
-                    /**
-                     * @description Adds `explain` to the response: what was skipped and why, and what was read.
-                     * @default null
-                     */
+                    /** @description The end of the range, exclusive; open by default. */
+                    end?: unknown;
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean | null;
                     /**
                      * @description By default, the Accept header decides; the default is `json`.
@@ -11739,10 +11660,9 @@ export interface operations {
                      */
                     format?: "json" | "ndjson" | null;
                     /**
-                     * Format: uint
+                     * Format: int64
                      * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
                      *     default.
-                     * @default null
                      */
                     limit?: number | null;
                     /**
@@ -11755,17 +11675,11 @@ export interface operations {
                      *     the last hour.
                      */
                     since?: string | null;
-                    /**
-                     * @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns.
-                     * @default null
-                     */
-                    start?: (string | number) | null;
+                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                    start?: unknown;
                     /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string | null;
-                    /**
-                     * @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most.
-                     * @default null
-                     */
+                    /** @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most. */
                     why?: boolean | null;
                 };
             };
@@ -11795,7 +11709,7 @@ export interface operations {
                  * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
                  *     of a record of this collector. Not supported with pipes.
                  */
-                after?: string | number;
+                after?: unknown;
                 /**
                  * @description Adds `total`: all matches in the range as of `newest_sequence`, whatever `limit`, `cursor` and `after` are. Pipes
                  *     ignore it.
@@ -11804,7 +11718,7 @@ export interface operations {
                 /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
                 cursor?: string;
                 /** @description The end of the range, exclusive; open by default. */
-                end?: string | number;
+                end?: unknown;
                 /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                 explain?: boolean;
                 /** @description By default, the Accept header decides; the default is `json`. */
@@ -11822,7 +11736,7 @@ export interface operations {
                  */
                 since?: string;
                 /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                start?: string | number;
+                start?: unknown;
                 /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                 tz?: string;
                 /** @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most. */
@@ -11864,26 +11778,18 @@ export interface operations {
                     /**
                      * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
                      *     of a record of this collector. Not supported with pipes.
-                     * @default null
                      */
-                    after?: (string | number) | null;
+                    after?: unknown;
                     /**
                      * @description Adds `total`: all matches in the range as of `newest_sequence`, whatever `limit`, `cursor` and `after` are. Pipes
                      *     ignore it.
-                     * @default null
                      */
                     count?: boolean | null;
                     /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
                     cursor?: string | null;
-                    /**
-                     * @description The end of the range, exclusive; open by default.
-                     * @default null
-                     */
-                    end?: (string | number) | null;
-                    /**
-                     * @description Adds `explain` to the response: what was skipped and why, and what was read.
-                     * @default null
-                     */
+                    /** @description The end of the range, exclusive; open by default. */
+                    end?: unknown;
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean | null;
                     /**
                      * @description By default, the Accept header decides; the default is `json`.
@@ -11891,10 +11797,9 @@ export interface operations {
                      */
                     format?: "json" | "ndjson" | null;
                     /**
-                     * Format: uint
+                     * Format: int64
                      * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
                      *     default.
-                     * @default null
                      */
                     limit?: number | null;
                     /**
@@ -11907,17 +11812,11 @@ export interface operations {
                      *     the last hour.
                      */
                     since?: string | null;
-                    /**
-                     * @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns.
-                     * @default null
-                     */
-                    start?: (string | number) | null;
+                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                    start?: unknown;
                     /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string | null;
-                    /**
-                     * @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most.
-                     * @default null
-                     */
+                    /** @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most. */
                     why?: boolean | null;
                 };
             };
@@ -11985,15 +11884,9 @@ export interface operations {
         requestBody: {
             content: {
                 "application/json": {
-                    /**
-                     * @description The deployment environment that it applies to.
-                     * @default null
-                     */
+                    /** @description The deployment environment that it applies to. */
                     environment?: string | null;
-                    /**
-                     * @description The service that it applies to.
-                     * @default null
-                     */
+                    /** @description The service that it applies to. */
                     service?: string | null;
                     /**
                      * @description Says that the service stops on purpose, so that its silence is no finding.
@@ -12002,10 +11895,7 @@ export interface operations {
                     shutdown?: boolean;
                     /** @description What happened, such as `checkout 1.8.2`. */
                     text: string;
-                    /**
-                     * @description In RFC 3339; the current time by default.
-                     * @default null
-                     */
+                    /** @description In RFC 3339; the current time by default. */
                     time?: string | null;
                 };
             };
@@ -12105,20 +11995,14 @@ export interface operations {
                      * @default false
                      */
                     dry_run?: boolean;
-                    /**
-                     * @description The end of the range, exclusive.
-                     * @default null
-                     */
-                    end?: (string | number) | null;
+                    /** @description The end of the range, exclusive. */
+                    end?: unknown;
                     /** @description A series selector, such as `http_requests_total{job="test"}`. */
                     q: string;
                     /** @description How far back from now, such as `15m`. Cannot be combined with `start` or `end`. */
                     since?: string | null;
-                    /**
-                     * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
-                     * @default null
-                     */
-                    start?: (string | number) | null;
+                    /** @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`. */
+                    start?: unknown;
                     /** @description The time zone for dates and times without an offset. */
                     tz?: string | null;
                 };
@@ -12128,20 +12012,14 @@ export interface operations {
                      * @default false
                      */
                     dry_run?: boolean;
-                    /**
-                     * @description The end of the range, exclusive.
-                     * @default null
-                     */
-                    end?: (string | number) | null;
+                    /** @description The end of the range, exclusive. */
+                    end?: unknown;
                     /** @description A series selector, such as `http_requests_total{job="test"}`. */
                     q: string;
                     /** @description How far back from now, such as `15m`. Cannot be combined with `start` or `end`. */
                     since?: string | null;
-                    /**
-                     * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
-                     * @default null
-                     */
-                    start?: (string | number) | null;
+                    /** @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`. */
+                    start?: unknown;
                     /** @description The time zone for dates and times without an offset. */
                     tz?: string | null;
                 };
@@ -12978,7 +12856,7 @@ export interface operations {
                         text: string;
                     }[];
                     /**
-                     * Format: uint
+                     * Format: int64
                      * @description The `next` of the previous response. Send its range too.
                      * @default 0
                      */
@@ -13071,7 +12949,7 @@ export interface operations {
                      */
                     environment?: string;
                     /**
-                     * Format: uint16
+                     * Format: int32
                      * @description How long the value must be beyond the threshold before the alert fires.
                      * @default 0
                      */
@@ -13097,7 +12975,7 @@ export interface operations {
                      */
                     unit?: "number" | "seconds" | "bytes" | "ratio" | "cores";
                     /**
-                     * Format: uint16
+                     * Format: int32
                      * @description The period that a search covers; 5 by default. PromQL has its own ranges.
                      */
                     window_minutes?: number | null;
@@ -13153,7 +13031,7 @@ export interface operations {
                          */
                         environment?: string;
                         /**
-                         * Format: uint16
+                         * Format: int32
                          * @description How long the value must be beyond the threshold before the alert fires.
                          * @default 0
                          */
@@ -13179,7 +13057,7 @@ export interface operations {
                          */
                         unit?: "number" | "seconds" | "bytes" | "ratio" | "cores";
                         /**
-                         * Format: uint16
+                         * Format: int32
                          * @description The period that a search covers; 5 by default. PromQL has its own ranges.
                          */
                         window_minutes?: number | null;
@@ -13237,7 +13115,7 @@ export interface operations {
                      */
                     environment?: string;
                     /**
-                     * Format: uint16
+                     * Format: int32
                      * @description How long the value must be beyond the threshold before the alert fires.
                      * @default 0
                      */
@@ -13263,7 +13141,7 @@ export interface operations {
                      */
                     unit?: "number" | "seconds" | "bytes" | "ratio" | "cores";
                     /**
-                     * Format: uint16
+                     * Format: int32
                      * @description The period that a search covers; 5 by default. PromQL has its own ranges.
                      */
                     window_minutes?: number | null;
@@ -13458,7 +13336,7 @@ export interface operations {
         parameters: {
             query?: {
                 /** @description The end of the range, exclusive; open by default. */
-                end?: string | number;
+                end?: unknown;
                 /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                 explain?: boolean;
                 /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
@@ -13469,7 +13347,7 @@ export interface operations {
                  */
                 since?: string;
                 /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                start?: string | number;
+                start?: unknown;
                 /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                 tz?: string;
             };
@@ -13499,7 +13377,7 @@ export interface operations {
         parameters: {
             query?: {
                 /** @description The end of the range, exclusive; open by default. */
-                end?: string | number;
+                end?: unknown;
                 /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                 explain?: boolean;
                 /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
@@ -13510,7 +13388,7 @@ export interface operations {
                  */
                 since?: string;
                 /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                start?: string | number;
+                start?: unknown;
                 /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                 tz?: string;
             };
@@ -13542,7 +13420,7 @@ export interface operations {
                 /** @description Only the requests of this client. */
                 client?: string;
                 /** @description The end of the range, exclusive; open by default. */
-                end?: string | number;
+                end?: unknown;
                 /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                 explain?: boolean;
                 /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
@@ -13555,7 +13433,7 @@ export interface operations {
                  */
                 since?: string;
                 /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                start?: string | number;
+                start?: unknown;
                 /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                 tz?: string;
             };
@@ -13635,7 +13513,7 @@ export interface operations {
         parameters: {
             query?: {
                 /** @description The end of the range, exclusive; open by default. */
-                end?: string | number;
+                end?: unknown;
                 /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                 explain?: boolean;
                 /**
@@ -13653,7 +13531,7 @@ export interface operations {
                  */
                 since?: string;
                 /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                start?: string | number;
+                start?: unknown;
                 /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                 tz?: string;
             };
@@ -13683,7 +13561,7 @@ export interface operations {
         parameters: {
             query?: {
                 /** @description The end of the range, exclusive; open by default. */
-                end?: string | number;
+                end?: unknown;
                 /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                 explain?: boolean;
                 /** @description The query, in the search language, up to 16 KiB. Empty matches every record. */
@@ -13694,7 +13572,7 @@ export interface operations {
                  */
                 since?: string;
                 /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                start?: string | number;
+                start?: unknown;
                 /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                 tz?: string;
             };
@@ -14156,7 +14034,7 @@ export interface operations {
         parameters: {
             query?: {
                 /** @description The end of the range, exclusive; open by default. */
-                end?: string | number;
+                end?: unknown;
                 /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                 explain?: boolean;
                 /** @description Maximum length of each list of fields in the response. */
@@ -14180,7 +14058,7 @@ export interface operations {
                  */
                 slowest?: boolean;
                 /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                start?: string | number;
+                start?: unknown;
                 /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                 tz?: string;
             };
@@ -14258,11 +14136,8 @@ export interface operations {
                      * @default false
                      */
                     dry_run?: boolean;
-                    /**
-                     * @description The end of the range, exclusive.
-                     * @default null
-                     */
-                    end?: (string | number) | null;
+                    /** @description The end of the range, exclusive. */
+                    end?: unknown;
                     /**
                      * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut
                      *     short, or data of another collector is missing. Repeat the request while the response has `has_more` or
@@ -14277,11 +14152,8 @@ export interface operations {
                     q: string;
                     /** @description How far back from now, such as `15m`. Cannot be combined with `start` or `end`. */
                     since?: string | null;
-                    /**
-                     * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
-                     * @default null
-                     */
-                    start?: (string | number) | null;
+                    /** @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`. */
+                    start?: unknown;
                     /** @description The time zone for dates and times without an offset. */
                     tz?: string | null;
                 };
@@ -14291,11 +14163,8 @@ export interface operations {
                      * @default false
                      */
                     dry_run?: boolean;
-                    /**
-                     * @description The end of the range, exclusive.
-                     * @default null
-                     */
-                    end?: (string | number) | null;
+                    /** @description The end of the range, exclusive. */
+                    end?: unknown;
                     /**
                      * @description Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut
                      *     short, or data of another collector is missing. Repeat the request while the response has `has_more` or
@@ -14310,11 +14179,8 @@ export interface operations {
                     q: string;
                     /** @description How far back from now, such as `15m`. Cannot be combined with `start` or `end`. */
                     since?: string | null;
-                    /**
-                     * @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
-                     * @default null
-                     */
-                    start?: (string | number) | null;
+                    /** @description The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`. */
+                    start?: unknown;
                     /** @description The time zone for dates and times without an offset. */
                     tz?: string | null;
                 };
@@ -14341,7 +14207,7 @@ export interface operations {
         parameters: {
             query?: {
                 /** @description The end of the range, exclusive; open by default. */
-                end?: string | number;
+                end?: unknown;
                 /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                 explain?: boolean;
                 /** @description The width of a bucket, such as `30s`. Buckets begin at multiples of it since 1970. */
@@ -14354,7 +14220,7 @@ export interface operations {
                  */
                 since?: string;
                 /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                start?: string | number;
+                start?: unknown;
                 /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                 tz?: string;
             };
@@ -14444,7 +14310,7 @@ export interface operations {
         parameters: {
             query: {
                 /** @description The end of the range, exclusive; open by default. */
-                end?: string | number;
+                end?: unknown;
                 /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                 explain?: boolean;
                 /** @description The field, as a query names it: `user`, `body.code`, `"my key"`. */
@@ -14459,7 +14325,7 @@ export interface operations {
                  */
                 since?: string;
                 /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                start?: string | number;
+                start?: unknown;
                 /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                 tz?: string;
             };
@@ -14489,7 +14355,7 @@ export interface operations {
         parameters: {
             query?: {
                 /** @description The end of the range, exclusive; open by default. */
-                end?: string | number;
+                end?: unknown;
                 /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                 explain?: boolean;
                 /** @description Maximum number of fields in the response. */
@@ -14504,7 +14370,7 @@ export interface operations {
                  */
                 since?: string;
                 /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                start?: string | number;
+                start?: unknown;
                 /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                 tz?: string;
             };
@@ -14534,7 +14400,7 @@ export interface operations {
         parameters: {
             query?: {
                 /** @description The end of the range, exclusive; open by default. */
-                end?: string | number;
+                end?: unknown;
                 /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                 explain?: boolean;
                 /**
@@ -14550,7 +14416,7 @@ export interface operations {
                  */
                 since?: string;
                 /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                start?: string | number;
+                start?: unknown;
                 /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                 tz?: string;
             };
@@ -14580,7 +14446,7 @@ export interface operations {
         parameters: {
             query?: {
                 /** @description The end of the range, exclusive; open by default. */
-                end?: string | number;
+                end?: unknown;
                 /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                 explain?: boolean;
                 /**
@@ -14598,7 +14464,7 @@ export interface operations {
                  */
                 since?: string;
                 /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                start?: string | number;
+                start?: unknown;
                 /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                 tz?: string;
             };
@@ -14631,7 +14497,7 @@ export interface operations {
                  * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
                  *     of a record of this collector. Not supported with pipes.
                  */
-                after?: string | number;
+                after?: unknown;
                 /**
                  * @description Adds `total`: all matches in the range as of `newest_sequence`, whatever `limit`, `cursor` and `after` are. Pipes
                  *     ignore it.
@@ -14640,7 +14506,7 @@ export interface operations {
                 /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
                 cursor?: string;
                 /** @description The end of the range, exclusive; open by default. */
-                end?: string | number;
+                end?: unknown;
                 /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                 explain?: boolean;
                 /** @description By default, the Accept header decides; the default is `json`. */
@@ -14658,7 +14524,7 @@ export interface operations {
                  */
                 since?: string;
                 /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                start?: string | number;
+                start?: unknown;
                 /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                 tz?: string;
                 /** @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most. */
@@ -14700,26 +14566,18 @@ export interface operations {
                     /**
                      * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
                      *     of a record of this collector. Not supported with pipes.
-                     * @default null
                      */
-                    after?: (string | number) | null;
+                    after?: unknown;
                     /**
                      * @description Adds `total`: all matches in the range as of `newest_sequence`, whatever `limit`, `cursor` and `after` are. Pipes
                      *     ignore it.
-                     * @default null
                      */
                     count?: boolean | null;
                     /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
                     cursor?: string | null;
-                    /**
-                     * @description The end of the range, exclusive; open by default.
-                     * @default null
-                     */
-                    end?: (string | number) | null;
-                    /**
-                     * @description Adds `explain` to the response: what was skipped and why, and what was read.
-                     * @default null
-                     */
+                    /** @description The end of the range, exclusive; open by default. */
+                    end?: unknown;
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean | null;
                     /**
                      * @description By default, the Accept header decides; the default is `json`.
@@ -14727,10 +14585,9 @@ export interface operations {
                      */
                     format?: "json" | "ndjson" | null;
                     /**
-                     * Format: uint
+                     * Format: int64
                      * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
                      *     default.
-                     * @default null
                      */
                     limit?: number | null;
                     /**
@@ -14743,17 +14600,11 @@ export interface operations {
                      *     the last hour.
                      */
                     since?: string | null;
-                    /**
-                     * @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns.
-                     * @default null
-                     */
-                    start?: (string | number) | null;
+                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                    start?: unknown;
                     /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string | null;
-                    /**
-                     * @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most.
-                     * @default null
-                     */
+                    /** @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most. */
                     why?: boolean | null;
                 };
             };
@@ -14783,7 +14634,7 @@ export interface operations {
                  * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
                  *     of a record of this collector. Not supported with pipes.
                  */
-                after?: string | number;
+                after?: unknown;
                 /**
                  * @description Adds `total`: all matches in the range as of `newest_sequence`, whatever `limit`, `cursor` and `after` are. Pipes
                  *     ignore it.
@@ -14792,7 +14643,7 @@ export interface operations {
                 /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
                 cursor?: string;
                 /** @description The end of the range, exclusive; open by default. */
-                end?: string | number;
+                end?: unknown;
                 /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                 explain?: boolean;
                 /** @description By default, the Accept header decides; the default is `json`. */
@@ -14810,7 +14661,7 @@ export interface operations {
                  */
                 since?: string;
                 /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                start?: string | number;
+                start?: unknown;
                 /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                 tz?: string;
                 /** @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most. */
@@ -14852,26 +14703,18 @@ export interface operations {
                     /**
                      * @description Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
                      *     of a record of this collector. Not supported with pipes.
-                     * @default null
                      */
-                    after?: (string | number) | null;
+                    after?: unknown;
                     /**
                      * @description Adds `total`: all matches in the range as of `newest_sequence`, whatever `limit`, `cursor` and `after` are. Pipes
                      *     ignore it.
-                     * @default null
                      */
                     count?: boolean | null;
                     /** @description `next` of the previous response, to continue after it. Not supported with pipes. */
                     cursor?: string | null;
-                    /**
-                     * @description The end of the range, exclusive; open by default.
-                     * @default null
-                     */
-                    end?: (string | number) | null;
-                    /**
-                     * @description Adds `explain` to the response: what was skipped and why, and what was read.
-                     * @default null
-                     */
+                    /** @description The end of the range, exclusive; open by default. */
+                    end?: unknown;
+                    /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                     explain?: boolean | null;
                     /**
                      * @description By default, the Accept header decides; the default is `json`.
@@ -14879,10 +14722,9 @@ export interface operations {
                      */
                     format?: "json" | "ndjson" | null;
                     /**
-                     * Format: uint
+                     * Format: int64
                      * @description Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
                      *     default.
-                     * @default null
                      */
                     limit?: number | null;
                     /**
@@ -14895,17 +14737,11 @@ export interface operations {
                      *     the last hour.
                      */
                     since?: string | null;
-                    /**
-                     * @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns.
-                     * @default null
-                     */
-                    start?: (string | number) | null;
+                    /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
+                    start?: unknown;
                     /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                     tz?: string | null;
-                    /**
-                     * @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most.
-                     * @default null
-                     */
+                    /** @description Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most. */
                     why?: boolean | null;
                 };
             };
@@ -15088,7 +14924,7 @@ export interface operations {
         parameters: {
             query?: {
                 /** @description The end of the range, exclusive; open by default. */
-                end?: string | number;
+                end?: unknown;
                 /** @description Adds `explain` to the response: what was skipped and why, and what was read. */
                 explain?: boolean;
                 /** @description Maximum number of traces in the response. */
@@ -15103,7 +14939,7 @@ export interface operations {
                  */
                 since?: string;
                 /** @description The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns. */
-                start?: string | number;
+                start?: unknown;
                 /** @description The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC. */
                 tz?: string;
             };
@@ -15301,7 +15137,7 @@ export interface operations {
                     "application/json": {
                         /** @description Why the result is incomplete. */
                         error?: {
-                            /** Format: uint16 */
+                            /** Format: int32 */
                             httpCode: number;
                             message: string;
                         } | null;
@@ -15335,7 +15171,7 @@ export interface operations {
                     "application/json": {
                         /** @description Why the result is incomplete. */
                         error?: {
-                            /** Format: uint16 */
+                            /** Format: int32 */
                             httpCode: number;
                             message: string;
                         } | null;
@@ -15380,7 +15216,7 @@ export interface operations {
                     "application/json": {
                         /** @description Why the result is incomplete. */
                         error?: {
-                            /** Format: uint16 */
+                            /** Format: int32 */
                             httpCode: number;
                             message: string;
                         } | null;
@@ -15419,7 +15255,7 @@ export interface operations {
                     "application/json": {
                         /** @description Why the result is incomplete. */
                         error?: {
-                            /** Format: uint16 */
+                            /** Format: int32 */
                             httpCode: number;
                             message: string;
                         } | null;
@@ -17197,7 +17033,7 @@ export interface operations {
                 };
                 content: {
                     "application/json": {
-                        data: null;
+                        data: unknown;
                         infos?: string[];
                         /** @description Always `success`. */
                         status: string;
@@ -17257,7 +17093,7 @@ export interface operations {
                 };
                 content: {
                     "application/json": {
-                        data: null;
+                        data: unknown;
                         infos?: string[];
                         /** @description Always `success`. */
                         status: string;

@@ -1,7 +1,7 @@
 // The collectors that share a ClickHouse.
 import { get, type Schemas } from '../api/client';
 
-export type Collectors = Schemas['Collectors'];
+export type Collectors = Schemas['CollectorList'];
 
 export function collectors(signal?: AbortSignal): Promise<Collectors> {
   return get('/api/v1/collectors', {}, signal);
