@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { accessibility, launch, open, TARGET_SIZE, WEB, type Look } from './browser';
+import { accessibility, launch, open, OTLP, TARGET_SIZE, WEB, type Look } from './browser';
 import { PAYLOADS } from './payloads';
 
 const CACHE = process.env.OUTRIGGER_CACHE ?? '';
@@ -305,6 +305,48 @@ test('only the dead letters that were named are changed, and the count is that o
   await page.getByRole('button', { name: 'Delete permanently' }).click();
   await page.getByText('0 dead letters deleted. 3 had already been redriven or deleted.').waitFor();
   expect(await left()).toEqual([16]);
+  await post(`${BILLING}/dead-letters/delete`, { all: true });
+  await context.close();
+});
+
+test('a dead letter of a silent consumer shows the exception of its span, and not that of another queue', async () => {
+  const trace = '0af7651916cd43dd8448eb211c80319c';
+  const topic = `${QUEUE}/api/v1/queue/topics/orders`;
+  await post(`${topic}/messages`, { order: 21 }, { traceparent: `00-${trace}-00f067aa0ba902b7-01` });
+  const { messages } = (await post(`${BILLING}/pull`, {})) as { messages: { receipt: string }[] };
+  await post(
+    `${BILLING}/settle`,
+    messages.map(({ receipt }) => ({ receipt, action: 'reject' })),
+  );
+  const attribute = (key: string, stringValue: string) => ({ key, value: { stringValue } });
+  const failures = [
+    ['orders.billing', 'the card is <b>closed</b>'],
+    ['orders.mail', 'no mailbox'],
+  ] as const;
+  const spans = failures.map(([queue, message], index) => ({
+    traceId: trace,
+    spanId: `b7ad6b716920333${index}`,
+    name: `${queue} process`,
+    kind: 5,
+    startTimeUnixNano: `${Date.now() + index}000000`,
+    endTimeUnixNano: `${Date.now() + 5}000000`,
+    status: { code: 2 },
+    attributes: [attribute('messaging.system', 'aws_sqs'), attribute('messaging.destination.name', queue)],
+    events: [
+      {
+        name: 'exception',
+        attributes: [attribute('exception.type', 'IllegalStateException'), attribute('exception.message', message)],
+      },
+    ],
+  }));
+  const resource = { attributes: [attribute('service.name', 'billing')] };
+  await post(`${OTLP}/v1/traces`, { resourceSpans: [{ resource, scopeSpans: [{ spans }] }] });
+
+  const { page, context, troubles } = await open(browser, '/ui/queues?topic=orders&of=billing');
+  const shown = () => page.locator('.group .exception').allInnerTexts();
+  await expect.poll(shown, TIMEOUT).toEqual(['billing: IllegalStateException: the card is <b>closed</b>']);
+  if (process.env.SCREENSHOTS) await page.screenshot({ path: `${process.env.SCREENSHOTS}/dead-letter-exception.png` });
+  expect(troubles).toEqual([]);
   await post(`${BILLING}/dead-letters/delete`, { all: true });
   await context.close();
 });

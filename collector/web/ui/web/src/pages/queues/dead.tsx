@@ -22,6 +22,7 @@ import {
   type Place,
 } from './calls';
 import { Content } from './content';
+import { isSilent, readException } from './exception';
 import { usePolling } from './polling';
 import { text } from './texts';
 
@@ -29,6 +30,8 @@ import { text } from './texts';
 const SHOWN = 5;
 /** One dead letter may replace another while their number stays the same. */
 const LOOK_MS = 10_000;
+/** How long after a dead letter its consumer's span may still arrive. */
+const EXPORT_MS = 120_000;
 
 interface Wanted {
   place: Place;
@@ -122,6 +125,7 @@ export function Dead({ place, number, changed }: Wanted) {
       {grouped(letters).map((group) => (
         <OfGroup
           key={group.reason + group.error}
+          place={place}
           group={group}
           chosen={chosen}
           choose={choose}
@@ -136,13 +140,14 @@ export function Dead({ place, number, changed }: Wanted) {
 }
 
 interface OfGroupWanted {
+  place: Place;
   group: Group;
   chosen: Set<number>;
   choose: (sequences: number[], isOn: boolean) => void;
   back: (sequences: number[]) => void;
 }
 
-function OfGroup({ group, chosen, choose, back }: OfGroupWanted) {
+function OfGroup({ place, group, chosen, choose, back }: OfGroupWanted) {
   const [showsAll, setShowsAll] = useState(false);
   const { letters } = group;
   const sequences = sequencesOf(letters);
@@ -165,10 +170,12 @@ function OfGroup({ group, chosen, choose, back }: OfGroupWanted) {
         </button>
       </h3>
       <ul>
-        {shown.map((letter) => (
+        {shown.map((letter, index) => (
           <Row
             key={letter.sequence}
+            place={place}
             letter={letter}
+            isAmongFirst={index < SHOWN}
             isChosen={chosen.has(letter.sequence)}
             choose={choose}
             back={back}
@@ -185,15 +192,27 @@ function OfGroup({ group, chosen, choose, back }: OfGroupWanted) {
 }
 
 interface RowWanted {
+  place: Place;
   letter: Letter;
+  /** The first rows of a group search for their exceptions at once, and the others when they are opened. */
+  isAmongFirst: boolean;
   isChosen: boolean;
   choose: (sequences: number[], isOn: boolean) => void;
   back: (sequences: number[]) => void;
 }
 
-function Row({ letter, isChosen, choose, back }: RowWanted) {
+function Row({ place, letter, isAmongFirst, isChosen, choose, back }: RowWanted) {
   const [isOpen, setOpen] = useState(false);
   const trace = traceOf(letter);
+  const isWanted = isSilent(letter) && (isAmongFirst || isOpen);
+  const exception = useLoad(isWanted ? `exception ${letter.sequence} ${letter.dead_since}` : null, (signal) =>
+    readException(place, letter, signal),
+  );
+  // A consumer exports its spans some seconds after they end.
+  usePolling(
+    exception,
+    exception.value === null && Date.now() - Date.parse(letter.dead_since) < EXPORT_MS ? LOOK_MS : undefined,
+  );
   const [published, died] = [Date.parse(letter.published_at), Date.parse(letter.dead_since)];
   const around = toMoments(published - 60_000, died + 60_000);
   return (
@@ -227,6 +246,7 @@ function Row({ letter, isChosen, choose, back }: RowWanted) {
           {text().back}
         </button>
       </span>
+      {exception.value && <p class="exception">{exception.value}</p>}
       {isOpen && <Content message={letter} error={letter.error} />}
     </li>
   );

@@ -1,0 +1,41 @@
+// The exception behind a dead letter whose consumer said nothing, as SQS clients do. It is in the consumer's span.
+import { getJson, type Schemas } from '../../api/client';
+import { traceOf, type Letter, type Place } from './calls';
+
+type Span = Schemas['Span'];
+
+/** What the queue notes when a consumer reports no error. */
+const SILENT_ERRORS = ['', 'its lease ended'];
+const CLOCK_MARGIN_MS = 60_000;
+/** Failed spans that are read of one trace, which can have the attempts of several messages and subscriptions. */
+const SPANS = 30;
+
+export const isSilent = (letter: Letter): boolean => SILENT_ERRORS.includes(letter.error) && traceOf(letter) !== null;
+
+export async function readException(place: Place, letter: Letter, signal: AbortSignal): Promise<string | null> {
+  const params = {
+    q: `trace_id:${traceOf(letter)} kind:consumer status:error -messaging.system=outrigger`,
+    start: new Date(Date.parse(letter.published_at) - CLOCK_MARGIN_MS).toISOString(),
+    end: new Date(Date.parse(letter.dead_since) + CLOCK_MARGIN_MS).toISOString(),
+    limit: SPANS,
+  };
+  const { records } = (await getJson('/api/v1/spans/search', params, signal)) as { records: Span[] };
+  return exceptionIn(records, place, letter);
+}
+
+/** Describes the first of the spans that can be about this message, as in `billing: IOException: no route`. */
+export function exceptionIn(spans: Span[], place: Place, letter: Letter): string | null {
+  for (const span of spans.filter((span) => canBeAbout(span, place, letter))) {
+    const thrown = span.events?.findLast((event) => event.name === 'exception')?.attributes;
+    const parts = thrown ? [thrown['exception.type'], thrown['exception.message']] : [span.status_message];
+    if (parts.some(Boolean)) return [span.service, ...parts].filter(Boolean).join(': ');
+  }
+  return null;
+}
+
+function canBeAbout({ attributes = {} }: Span, { topic, subscription }: Place, letter: Letter): boolean {
+  const id = attributes['messaging.message.id'] ?? letter.id;
+  const named = attributes['messaging.destination.subscription.name'] ?? subscription;
+  const queue = String(attributes['messaging.destination.name'] ?? topic).replace(/\.fifo$/, '');
+  return id === letter.id && named === subscription && [topic, `${topic}.${subscription}`].includes(queue);
+}
