@@ -103,12 +103,23 @@ class Shop:
             "HTTP_PROXY": f"http://127.0.0.1:{self.ports[service.upper() + '_OUT']}",
             "NO_PROXY": "127.0.0.1,localhost",
             "CACHE_URL": f"redis://{self.options.cache}",
-            "QUEUE_URL": f"http://{self.options.queue}",
+            "AWS_ENDPOINT_URL_SQS": f"http://{self.options.queue}",
+            "AWS_REGION": "us-east-1",
+            "AWS_DEFAULT_REGION": "us-east-1",
+            "AWS_ACCESS_KEY_ID": "unused",
+            "AWS_SECRET_ACCESS_KEY": "unused",
+            "AWS_SESSION_TOKEN": "",
+            "AWS_EC2_METADATA_DISABLED": "true",
         }
 
     def open(self):
         for service in ("stock", "checkout", "mailer"):
             self.sidecar(service)
+        # The mailer comes first, because it creates the queue.
+        node = ["node", "--require", "@opentelemetry/auto-instrumentations-node/register", PACKAGES / "mailer/mailer.js"]
+        # A program of Node finds its packages beside it.
+        (PACKAGES / "mailer/mailer.js").write_text((HERE / "mailer/mailer.js").read_text())
+        self.start("mailer", node, **self.variables("mailer"), NODE_PATH=str(PACKAGES / "mailer/node_modules"))
         python = PACKAGES / "python/bin"
         flask = [python / "opentelemetry-instrument", python / "flask", "--app", HERE / "checkout/checkout.py", "run"]
         self.start(
@@ -119,10 +130,6 @@ class Shop:
         subprocess.run(["javac", "-cp", f"{jars}/*", "-d", self.folder, HERE / "stock/Stock.java"], check=True)
         java = ["java", f"-javaagent:{jars}/agent/opentelemetry-javaagent.jar", "-cp", f"{jars}/*:{self.folder}", "Stock"]
         self.start("stock", [*java, self.ports["STOCK"]], self.ports["STOCK"], **self.variables("stock"))
-        node = ["node", "--require", "@opentelemetry/auto-instrumentations-node/register", PACKAGES / "mailer/mailer.js"]
-        # A program of Node finds its packages beside it.
-        (PACKAGES / "mailer/mailer.js").write_text((HERE / "mailer/mailer.js").read_text())
-        self.start("mailer", node, **self.variables("mailer"), NODE_PATH=str(PACKAGES / "mailer/node_modules"))
         checkout = self.ports["CHECKOUT_IN"]
         self.envoy("gateway", "gateway.yaml", self.options.port, ADMIN_PORT=self.ports["ADMIN"], GATEWAY_PORT=self.options.port, CHECKOUT_IN_PORT=checkout)
 

@@ -282,6 +282,7 @@ pub(crate) const SUITES: &[Suite] = &[
             KAFKA,
             NATIVE_CLIENTS,
             SQS_CLIENTS,
+            REDIS,
             SHOP,
         ],
         steps: &[at_once(3, E2E_WITH_DEV_BINARY)],

@@ -3,19 +3,27 @@
 Nothing here knows of telemetry but the calls of `logging`: `opentelemetry-instrument` adds the rest.
 """
 
+import functools
+import json
 import logging
 import os
 
+import boto3
 import redis
 import requests
 from flask import Flask, request
 
 PRICES = {"tea": 4.5, "cup": 12.0, "pot": 39.0}
-QUEUE = os.environ["QUEUE_URL"]
 
 log = logging.getLogger("checkout")
 cache = redis.Redis.from_url(os.environ["CACHE_URL"], decode_responses=True)
+sqs = boto3.client("sqs")
 app = Flask("checkout")
+
+
+@functools.cache
+def mails_url() -> str:
+    return sqs.get_queue_url(QueueName="mails")["QueueUrl"]
 
 
 def price_of(article):
@@ -40,6 +48,6 @@ def order():
         log.error("order of %s failed: stock answered %s", article, reserved.status_code)
         return {"error": "the article could not be set aside; try again"}, 502
     message = {"article": article, "price": price, "to": wanted.get("to", "kim@example.com")}
-    requests.post(f"{QUEUE}/api/v1/queue/topics/mails/messages", json=message, timeout=5).raise_for_status()
+    sqs.send_message(QueueUrl=mails_url(), MessageBody=json.dumps(message))
     log.info("order of %s for %s taken", article, price)
     return {"article": article, "price": price, "left": reserved.json()["left"]}, 201
