@@ -67,6 +67,10 @@ queue:
     url: ""
     # For a URL with a password: a secret that you create, with the key QUEUE_BACKEND_URL.
     existingSecret: ""
+  # Topics and subscriptions that each start creates and configures; see docs/queue.md. A change restarts the pods.
+  #   orders:
+  #     subscriptions: { billing: { max_attempts: 5 }, audit: {} }
+  topics: {}
   # On a broker that other installations use too, set config.queue.backend.installation to a name of your own.
   # The default is 2 with a broker. Without one, or with config.queue.backend.spool, there is exactly one replica.
   replicas: null

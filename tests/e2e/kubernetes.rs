@@ -212,6 +212,26 @@ mod suite_kubernetes {
 
     #[test]
     #[ignore = "suite kubernetes"]
+    fn declared_topics_reach_the_queue_bridge_and_a_change_restarts_it() {
+        let checksums = [5, 6].map(|attempts| {
+            let topics =
+                json!({ "orders": { "subscriptions": { "billing": { "max_attempts": attempts }, "audit": {} } } });
+            let values = format!("queue.topics={topics}");
+            let objects = render(&["--set", "image.repository=outrigger", "--set-json", &values]).unwrap();
+            for name in ["outrigger-config", "check-queue-bridge"] {
+                let files = &one(&objects, &["ConfigMap"], name)["data"];
+                let config = files["queue-bridge.yaml"].as_str().unwrap();
+                assert_eq!(yaml(config)["queue"]["topics_file"], "/etc/outrigger/topics.yaml");
+                assert_eq!(yaml(files["topics.yaml"].as_str().unwrap())["topics"], topics);
+                check_with_files(name, config, files);
+            }
+            one(&objects, &["Deployment"], "queue-bridge")["spec"]["template"]["metadata"]["annotations"].clone()
+        });
+        assert_ne!(checksums[0], checksums[1]);
+    }
+
+    #[test]
+    #[ignore = "suite kubernetes"]
     fn collectors_that_scrape_have_an_account_and_divide_the_targets() {
         let full = render(&["--namespace", "watch", "--values", VALUES[0]]).unwrap();
         let plain = render(&["--namespace", "watch", "--set", "image.repository=o,scrape.enabled=true"]).unwrap();

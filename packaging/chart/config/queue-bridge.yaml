@@ -6,6 +6,9 @@ telemetry:
   otlp: { endpoint: "http://collector:4317", token_file: /run/secrets/token }
 queue:
   http: { listen: "0.0.0.0:7072" }
+  {{- if .Values.queue.topics }}
+  topics_file: /etc/outrigger/topics.yaml
+  {{- end }}
   {{- if include "outrigger.hasBroker" . }}
   backend:
     url: "${env:QUEUE_BACKEND_URL}"

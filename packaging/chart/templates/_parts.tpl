@@ -35,13 +35,17 @@
 {{- if not (dig "config" "queue" "backend" "spool" false .Values.queue) }}{{ include "outrigger.hasBroker" . }}{{ end }}
 {{- end }}
 
-{{/* The files of a service, as entries of a ConfigMap. Only the configuration is in the checksum, since the others are reloaded. */}}
+{{/* The files of a service, as entries of a ConfigMap. Only the configuration and the topics are in the checksum, since the others are reloaded. */}}
 {{- define "outrigger.files" -}}
 {{ .name }}.yaml: |
   {{- include "outrigger.config" . | nindent 2 }}
 {{- with .own.ingestionRules }}
 ingestion-rules.yaml: |
   {{- dict "rules" . | toYaml | nindent 2 }}
+{{- end }}
+{{- with .own.topics }}
+topics.yaml: |
+  {{- dict "topics" . | toYaml | nindent 2 }}
 {{- end }}
 {{- if include "outrigger.isScraping" . }}
 scrape.yaml: |
@@ -57,9 +61,10 @@ scrape.yaml: |
 
 {{/* A pod's template, up to its containers. The checksum restarts the pod when its configuration changes. */}}
 {{- define "outrigger.pod" -}}
+{{- $topics := .own.topics | empty | ternary "" (toJson .own.topics) -}}
 metadata:
   labels: {{ include "outrigger.labels" .name }}
-  annotations: {{ merge (dict "checksum/config" (include "outrigger.config" . | sha256sum)) (.own.podAnnotations | default dict) | toJson }}
+  annotations: {{ merge (dict "checksum/config" (print (include "outrigger.config" .) $topics | sha256sum)) (.own.podAnnotations | default dict) | toJson }}
 spec:
   # The drain on SIGTERM takes seconds, and saving the embedded cache a few more for each GiB.
   terminationGracePeriodSeconds: 60
