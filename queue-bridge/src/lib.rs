@@ -59,6 +59,8 @@ pub use lifecycle::{Addresses, PreparedBridge, QueueBridge};
 pub use metrics::Metric;
 pub use preflight::preflight;
 pub use routes::openapi_document;
+#[cfg(any(test, feature = "fuzz"))]
+pub use sqs::fuzz;
 /// Copies the write-ahead log of this service while it runs, for a backup.
 pub use wal::copy as copy_wal;
 

@@ -11,6 +11,8 @@ mod attributes;
 mod batch;
 mod call;
 mod error;
+#[cfg(any(test, feature = "fuzz"))]
+pub mod fuzz;
 mod misses;
 mod queue_name;
 mod queues;

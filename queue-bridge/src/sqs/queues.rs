@@ -46,6 +46,10 @@ pub(super) async fn create(call: &Call<'_>, parameters: Parameters) -> Result<Re
     }
     let settings = settings(&queue, parameters.attributes.unwrap_or_default())?;
     check_unambiguous(call, &queue).await?;
+    // Spring creates whatever it fails to find, such as a misspelt name.
+    if !call.state().creates_on_use && settings.is_empty() && call.misses_of_spring().is_some() {
+        find(call, &queue).await?;
+    }
     let is_for_topic = queue.is_default() && settings.is_empty() && is_of_publisher(call, &queue);
     let path = if is_for_topic { queue.topic_path() } else { queue.subscription_path("") };
     call.api_bytes(Method::PUT, &path, &Value::Object(settings)).await?;
@@ -203,7 +207,10 @@ pub(super) async fn check_unambiguous(call: &Call<'_>, queue: &QueueName) -> Res
 }
 
 /// Translates the attributes of a queue into the settings of a subscription, in the JSON of the API.
-fn settings(queue: &QueueName, attributes: BTreeMap<String, String>) -> Result<Map<String, Value>, SqsError> {
+pub(super) fn settings(
+    queue: &QueueName,
+    attributes: BTreeMap<String, String>,
+) -> Result<Map<String, Value>, SqsError> {
     let mut settings = Map::new();
     for (name, value) in attributes {
         let invalid = |reason: &str| SqsError::new(ErrorKind::InvalidAttributeValue, format!("{name} {reason}"));

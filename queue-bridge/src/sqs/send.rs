@@ -45,7 +45,7 @@ struct Entry {
 }
 
 /// A message that has been checked.
-struct Prepared {
+pub(super) struct Prepared {
     message: NewMessage,
     /// Its id and its digests.
     result: Value,
@@ -53,40 +53,48 @@ struct Prepared {
     bytes: usize,
 }
 
+/// The entries of a batch, each checked, with their ids.
+pub(super) struct PreparedBatch {
+    queue: QueueName,
+    ids: Vec<String>,
+    prepared: Vec<Result<Prepared, SqsError>>,
+}
+
 /// What all messages of a request share.
-struct Context {
-    now: Timestamp,
+pub(super) struct Context {
+    pub(super) now: Timestamp,
     /// The trace context of the request, as headers of a message.
-    trace: Vec<(String, HeaderValue)>,
+    pub(super) trace: Vec<(String, HeaderValue)>,
 }
 
 pub(super) async fn one(call: &Call<'_>, incoming: Body) -> Result<Response, SqsError> {
-    let ((queue, prepared), _whole) = read(call, incoming, |bytes, context| {
-        let mut entry: Entry = body::json(bytes)?;
-        let queue = QueueName::from_url(entry.queue_url.take())?;
-        let prepared = entry.prepare(&queue, context)?;
-        Ok((queue, prepared))
-    })
-    .await?;
+    let ((queue, prepared), _whole) = read(call, incoming, parse_one).await?;
     let result = publish(call, &queue, vec![Ok(prepared)]).await?.remove(0)?;
     Ok(short_response(&result))
 }
 
 pub(super) async fn batch(call: &Call<'_>, incoming: Body) -> Result<Response, SqsError> {
-    let ((queue, ids, prepared), _whole) = read(call, incoming, |bytes, context| {
-        let mut batch: Batch<Entry> = body::json(bytes)?;
-        let queue = QueueName::from_url(batch.queue_url.take())?;
-        let (ids, entries) = batch.take_entries(|entry| entry.id.as_deref())?;
-        let prepared: Vec<Result<Prepared, SqsError>> =
-            entries.into_iter().map(|entry| entry.prepare(&queue, context)).collect();
-        Ok((queue, ids, prepared))
-    })
-    .await?;
+    let (PreparedBatch { queue, ids, prepared }, _whole) = read(call, incoming, parse_batch).await?;
     if prepared.iter().flatten().map(|prepared| prepared.bytes).sum::<usize>() > SQS_MESSAGE_BYTES_MAX {
         let message = format!("the messages of a batch may have {SQS_MESSAGE_BYTES_MAX} bytes together");
         return Err(SqsError::new(ErrorKind::BatchRequestTooLong, message));
     }
     Ok(short_response(&batch::results(ids, publish(call, &queue, prepared).await?)))
+}
+
+pub(super) fn parse_one(bytes: &[u8], context: &Context) -> Result<(QueueName, Prepared), SqsError> {
+    let mut entry: Entry = body::json(bytes)?;
+    let queue = QueueName::from_url(entry.queue_url.take())?;
+    let prepared = entry.prepare(&queue, context)?;
+    Ok((queue, prepared))
+}
+
+pub(super) fn parse_batch(bytes: &[u8], context: &Context) -> Result<PreparedBatch, SqsError> {
+    let mut batch: Batch<Entry> = body::json(bytes)?;
+    let queue = QueueName::from_url(batch.queue_url.take())?;
+    let (ids, entries) = batch.take_entries(|entry| entry.id.as_deref())?;
+    let prepared = entries.into_iter().map(|entry| entry.prepare(&queue, context)).collect();
+    Ok(PreparedBatch { queue, ids, prepared })
 }
 
 /// Reads and parses a body. Also returns the reservation, which must be held until the messages are stored.
