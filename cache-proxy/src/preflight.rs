@@ -7,13 +7,27 @@ use basics::TenantName;
 use service::auth::Auth;
 use service::{Scope, Tenants};
 use std::path::Path;
+use std::sync::Arc;
 
-/// Compares the embedded cache in `data_dir`, and what it allows, with the configured backend. Returns the lines to print.
+/// Checks the names in `cache.services`, and compares the embedded cache in `data_dir` with the configured backend. Returns the lines
+/// to print.
 pub fn preflight(config: &CacheProxyConfig, data_dir: &Path, auth: &Auth) -> Vec<String> {
+    let holders = auth.holders(Scope::Cache);
     let mut warnings: Vec<String> = Vec::new();
-    if config.backend.url.is_none() {
-        return warnings;
+    for ServiceConfig { name, .. } in &config.services {
+        if !holders.iter().any(|(holder, _)| **holder == **name) {
+            warnings.push(format!("cache.services lists `{name}`, but no token with the scope `cache` has that name"));
+        }
     }
+    if config.backend.url.is_some() {
+        warnings.extend(differences(config, data_dir, &holders));
+    }
+    warnings.into_iter().map(|warning| format!("warning: {warning}")).collect()
+}
+
+/// What the backend would not get or would refuse. `holders` are the credentials for the cache.
+fn differences(config: &CacheProxyConfig, data_dir: &Path, holders: &[(Arc<str>, Tenants)]) -> Vec<String> {
+    let mut warnings: Vec<String> = Vec::new();
     let dir = data_dir.join(FOLDER);
     if dir.join(SAVED_KEYS_FILE).is_file() {
         warnings.push(
@@ -26,10 +40,9 @@ pub fn preflight(config: &CacheProxyConfig, data_dir: &Path, auth: &Auth) -> Vec
                 .to_owned(),
         );
     }
-    let holders = auth.holders(Scope::Cache);
     let is_default =
         |tenants: &Tenants| matches!(tenants, Tenants::Listed(all) if *all == [TenantName::default_tenant()]);
-    for (name, tenants) in &holders {
+    for (name, tenants) in holders {
         let service = config.services.iter().find(|service| service.name == **name);
         // A credential for every tenant is an operator's, and acts for `default` unless it names another.
         let has_other_tenant = !is_default(tenants) && *tenants != Tenants::Any;
@@ -43,11 +56,11 @@ pub fn preflight(config: &CacheProxyConfig, data_dir: &Path, auth: &Auth) -> Vec
         if is_confined && service.is_none_or(|service| service.scripts.is_empty()) {
             warnings.push(format!(
                 "the backend refuses all Lua scripts of `{name}`, such as those of Spring's rate limiter and locks; list their \
-                 hashes in its `scripts` (cache.services)"
+                 hashes in the `scripts` of an entry for it in cache.services"
             ));
         }
     }
-    warnings.into_iter().map(|warning| format!("warning: {warning}")).collect()
+    warnings
 }
 
 fn is_restricted(service: &ServiceConfig) -> bool {

@@ -163,9 +163,12 @@ fn client(connection: &ConnectionArgs) -> Result<CacheClient, Failure> {
 }
 
 fn stats_text(Stats { usage, commands, refused }: &Stats) -> String {
+    // Redis reports a `maxmemory` of 0 when it has no limit.
+    let limit =
+        if usage.limit_bytes == 0 { ", no limit".to_owned() } else { format!(" of {}", size(usage.limit_bytes)) };
     let mut rows = vec![
         ("keys", usage.keys.to_string()),
-        ("memory", format!("{} of {}", used_memory(&usage.counts), size(usage.limit_bytes))),
+        ("memory", format!("{}{limit}", used_memory(&usage.counts))),
         ("clients", usage.clients.to_string()),
         ("commands", format!("{commands} ({refused} refused)")),
         ("reads", reads(&usage.counts)),

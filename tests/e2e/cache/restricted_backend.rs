@@ -26,6 +26,21 @@ mod suite_redis {
 
     #[test]
     #[ignore = "suite redis"]
+    fn the_statistics_of_a_backend_without_a_memory_limit_say_so() {
+        let dir = tempfile::tempdir().unwrap();
+        let address = reserve_address().unwrap();
+        let _server = RedisServer::with(address, &[]);
+        let cache = CacheProcess::start_in(dir.path(), &format!("backend: {{ url: \"redis://{address}\" }}"), "");
+        let mut stats = Command::new(binary_path());
+        stats.args(["cache", "stats", "--url", &format!("http://{}", cache.http)]);
+        eventually("the memory has no limit", || {
+            let printed = String::from_utf8(stats.output().unwrap().stdout).unwrap();
+            if printed.contains("iB, no limit") { Ok(()) } else { Err(printed) }
+        });
+    }
+
+    #[test]
+    #[ignore = "suite redis"]
     fn a_password_is_percent_decoded_and_a_refusal_has_the_words_of_the_backend() {
         let address = reserve_address().unwrap();
         let _server = RedisServer::with(address, &["--requirepass", "p@ss/word="]);
@@ -92,7 +107,7 @@ mod suite_redis {
             .map(|(name, tenant)| new_token(name, "cache", &[tenant]));
         write_tokens(&dir.path().join("tokens.yaml"), &tokens.each_ref());
         let config = format!(
-            "backend: {{ url: \"redis://{address}\", tenant_prefixes: true }}\n  services: [{{ name: cart, prefix: \"cart:\" }}, \
+            "backend: {{ url: \"redis://{address}\", tenant_prefixes: true }}\n  services: [{{ name: cart, prefix: \"cart:\" }}, {{ name: gatway }}, \
              {{ name: gateway, prefix: \"gateway:\", scripts: [\"{hash}\"] }}, \
              {{ name: bank, commands: [read, write, eval, flushall], scripts: [\"{hash}\"] }}]"
         );
@@ -123,6 +138,7 @@ mod suite_redis {
         let checked = Command::new(binary_path()).arg("check").current_dir(dir.path()).output().unwrap();
         let printed = String::from_utf8(checked.stdout).unwrap();
         let warnings = Vec::from_iter(printed.lines().filter(|line| line.starts_with("warning")));
-        assert!(warnings.len() == 1 && warnings[0].contains("all Lua scripts of `cart`"), "{printed}");
+        assert!(warnings.len() == 2 && warnings[1].contains("all Lua scripts of `cart`"), "{printed}");
+        assert!(warnings[0].contains("lists `gatway`, but no token"), "{printed}");
     }
 }
