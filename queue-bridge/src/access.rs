@@ -14,7 +14,7 @@ use crate::target::{TOPICS, parse_segment, readings};
 use basics::ErrorClass;
 use http::{Method, Request};
 use queue_engine::{Name, SubscriptionRef};
-use service::{Body, Caller, Proof};
+use service::{Body, Caller, Proof, ShownCredential};
 use std::collections::HashMap;
 
 /// What a request needs.
@@ -119,6 +119,16 @@ impl Services {
             return Ok(());
         }
         Err(forbidden(caller, "name a queue or group, which needs the right to administer `*`"))
+    }
+}
+
+/// Makes the caller its token, if it has signed in to the web UI with one.
+pub(crate) fn recognise_token(request: &mut Request<Body>) {
+    if request.extensions().get::<ShownCredential>().is_some()
+        && let Some(caller) = request.extensions_mut().get_mut::<Caller>()
+        && caller.proof == Proof::Session
+    {
+        caller.proof = Proof::Token;
     }
 }
 

@@ -93,6 +93,9 @@ impl Declarations {
                     continue;
                 }
             };
+            if topics.iter().any(|other: &DeclaredTopic| other.tenant == topic.tenant && other.name == topic.name) {
+                note(&key, ApiError::invalid("this topic is listed twice, with and without its tenant"));
+            }
             for (name, settings) in entry.subscriptions {
                 if let Err(error) = topic.add(&name, settings, config, &portability) {
                     note(&format!("{key}/{name}"), error);

@@ -23,7 +23,7 @@ pub fn preflight(config: &QueueBridgeConfig, data_dir: &Path, auth: &Auth) -> Re
         lines.push(format!("declared topics: {} in {}", declarations.topic_count(), path.display()));
     }
     let holders = auth.holders(Scope::Queue);
-    for service in config.services.iter().filter(|service| service.name != "*") {
+    for service in config.services.iter().filter(|service| service.name != "*" && !service.name.starts_with("user:")) {
         if !holders.iter().any(|(name, _)| **name == service.name) {
             lines.push(format!(
                 "warning: queue.services lists `{}`, but no token with the scope `queue` has that name",

@@ -4,6 +4,7 @@
 //! Names are those of the field: a topic keeps messages, consumers of one subscription share them, a message is leased until
 //! it is settled.
 
+use crate::access::recognise_token;
 use crate::api_error::ApiError;
 use crate::api_state::ApiState;
 use crate::operations::Routes;
@@ -40,7 +41,8 @@ impl Api {
     }
 
     /// Handles one request; never fails, since every failure has a response.
-    pub(crate) async fn respond(&self, request: Request<Body>) -> Response<ResponseBody> {
+    pub(crate) async fn respond(&self, mut request: Request<Body>) -> Response<ResponseBody> {
+        recognise_token(&mut request);
         let mut admitted = self.state.services.admit(&request);
         // A publish waits where it reaches the backend, because a spool takes it at once.
         if admitted.is_ok() && !*self.state.is_declared.borrow() && request.uri().path().contains("/subscriptions/") {

@@ -9,7 +9,7 @@ use service::config::Check;
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ServiceConfig {
-    /// The name of its token, or its subject in security.client_certificates. A user of the web UI is `user:NAME`. `*` stands
+    /// The name of its token, or its subject in security.client_certificates. A user of single sign-on is `user:NAME`. `*` stands
     /// for all that are not listed.
     pub name: String,
     /// The topics that it may publish to. A name may end with `*`, as in `shop.*`.

@@ -217,6 +217,7 @@ fn a_check_names_each_error_of_the_declared_topics() {
             &["topics.yaml:4:", "max_attempts"][..],
         ),
         ("topics: { orders: { retention: 3 } }", &["unknown key"]),
+        ("topics: { orders: , \"default:orders\": }", &["listed twice"]),
         ("topics: { a.b: { subscriptions: { c: } }, a: { subscriptions: { b.c: } } }", &["already has the name a.b.c"]),
         (
             "topics: { 주문: , a: { retention_ms: 3 }, b: { subscriptions: { c: { max_attempts: 0 }, d: { start: soon } } } }",

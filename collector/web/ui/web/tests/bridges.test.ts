@@ -335,7 +335,13 @@ test('a dead letter of a silent consumer shows the exception of its span, and no
     events: [
       {
         name: 'exception',
-        attributes: [attribute('exception.type', 'IllegalStateException'), attribute('exception.message', message)],
+        attributes: [
+          attribute('exception.type', 'ListenerExecutionFailedException'),
+          attribute(
+            'exception.stacktrace',
+            `ListenerExecutionFailedException\n\tat Adapter.run\nCaused by: IllegalStateException: ${message}\n\tat Billing.bill`,
+          ),
+        ],
       },
     ],
   }));
