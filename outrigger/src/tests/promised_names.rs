@@ -40,7 +40,7 @@ impl<'a> Fields<'a> {
             self.add(&path, field);
             self.found.insert(path);
         }
-        for choice in ["allOf", "anyOf", "oneOf"].iter().flat_map(|key| items(&schema[key])) {
+        for choice in ["allOf", "anyOf", "oneOf"].iter().flat_map(|key| items(&schema[key])).chain(schema.get("then")) {
             self.add(path, choice);
         }
         for element in schema.get("items").into_iter().chain(items(&schema["prefixItems"])) {

@@ -23,14 +23,20 @@ fn without_compound_default(schema: &mut Schema) {
 
 /// Describes as "any value" a choice between a string and another type.
 ///
-/// Java's generator makes a class of the choice that cannot hold the string.
+/// Java's generator makes a class of the choice that cannot hold the string. The fields of an object among the choices move
+/// into `then`, which generators do not read.
 fn mixed_as_any(schema: &mut Schema) {
     let choices = choices(schema.as_value());
     if choices.len() < 2 || !choices.iter().any(|choice| choice["type"] == "string") {
         return;
     }
     let description = schema.get("anyOf").and_then(|choices| choices[0].get("description")).cloned();
+    let object = choices.into_iter().find(|choice| choice["type"] == "object").cloned();
     schema.remove("anyOf");
+    if let Some(object) = object {
+        schema.insert("if".into(), json!({ "type": "object" }));
+        schema.insert("then".into(), object);
+    }
     if let Some(description) = description {
         schema.ensure_object().entry("description").or_insert(description);
     }
@@ -64,7 +70,7 @@ fn as_plain_enum(schema: &mut Schema) {
         match (variant["const"].as_str(), variant["enum"].as_array()) {
             (Some(word), _) => {
                 words.push(word.into());
-                lines.extend(variant["description"].as_str().map(|text| format!("- `{word}`: {text}")));
+                lines.extend(variant["description"].as_str().map(|text| format!("`{word}`: {text}")));
             }
             (None, Some(more)) if variant["type"] == "string" => words.extend_from_slice(more),
             (None, _) => return,
@@ -73,7 +79,7 @@ fn as_plain_enum(schema: &mut Schema) {
     schema.remove("oneOf");
     schema.insert("type".into(), "string".into());
     schema.insert("enum".into(), words.into());
-    schema.insert("description".into(), lines.join("\n").into());
+    schema.insert("description".into(), lines.join("\n\n").into());
 }
 
 /// Writes "any value" as `{}`. OpenAPI 3.1 allows `true` as well, but openapi-python-client and redocly reject it.

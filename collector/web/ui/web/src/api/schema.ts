@@ -5701,14 +5701,22 @@ export interface components {
         };
         /**
          * @description Why names may be missing.
-         *     - `replaying`: The write-ahead log is still being replayed after a restart.
-         *     - `damaged`: A part is damaged.
-         *     - `unreachable`: Some data could not be fetched from remote storage.
-         *     - `memory`: There is not enough memory to index all data.
-         *     - `indexing`: Older data has not been indexed yet. Each request continues the work.
-         *     - `bridge`: A bridge did not respond; see `missing_bridges`.
-         *     - `limit`: There are more names of a kind, or more messages, than the index holds.
-         *     - `missing`: Data of another collector has not reached this one.
+         *
+         *     `replaying`: The write-ahead log is still being replayed after a restart.
+         *
+         *     `damaged`: A part is damaged.
+         *
+         *     `unreachable`: Some data could not be fetched from remote storage.
+         *
+         *     `memory`: There is not enough memory to index all data.
+         *
+         *     `indexing`: Older data has not been indexed yet. Each request continues the work.
+         *
+         *     `bridge`: A bridge did not respond; see `missing_bridges`.
+         *
+         *     `limit`: There are more names of a kind, or more messages, than the index holds.
+         *
+         *     `missing`: Data of another collector has not reached this one.
          * @enum {string}
          */
         NamesCutShort: "replaying" | "damaged" | "unreachable" | "memory" | "indexing" | "bridge" | "limit" | "missing";
@@ -6460,9 +6468,12 @@ export interface components {
         };
         /**
          * @description How a trace relates to the requested one.
-         *     - `asked`: It is the requested trace.
-         *     - `before`: The requested trace links to it: for example, it published the message.
-         *     - `after`: It links to the requested trace.
+         *
+         *     `asked`: It is the requested trace.
+         *
+         *     `before`: The requested trace links to it: for example, it published the message.
+         *
+         *     `after`: It links to the requested trace.
          * @enum {string}
          */
         Relation: "asked" | "before" | "after";
@@ -7193,12 +7204,18 @@ export interface components {
         };
         /**
          * @description Why a session ended.
-         *     - `expired`: The session has reached `collector.sign_in.max_age`.
-         *     - `signed_out`: The user signed out.
-         *     - `token_revoked`: Its token was removed from the token file, or lost the scope `query`.
-         *     - `provider_ended`: The identity provider no longer confirms the session.
-         *     - `role_lost`: The user's groups no longer grant a role.
-         *     - `unknown`: The session is unknown to the server.
+         *
+         *     `expired`: The session has reached `collector.sign_in.max_age`.
+         *
+         *     `signed_out`: The user signed out.
+         *
+         *     `token_revoked`: Its token was removed from the token file, or lost the scope `query`.
+         *
+         *     `provider_ended`: The identity provider no longer confirms the session.
+         *
+         *     `role_lost`: The user's groups no longer grant a role.
+         *
+         *     `unknown`: The session is unknown to the server.
          * @enum {string}
          */
         SessionEnding: "expired" | "signed_out" | "token_revoked" | "provider_ended" | "role_lost" | "unknown";
