@@ -227,6 +227,7 @@ fn sqs_creates_changes_purges_and_deletes_queues(client: &Client) {
 fn without_auto_create_spring_does_not_create_a_misspelt_queue() {
     let replicas = start_replicas(&json!({ "auto_create": false }), 1);
     let client = Client::new(&[replicas[0].address()], "orders");
+    client.call("PUT", "", &json!({}));
     Queue(&client, ".billing").call("CreateQueue", json!({}));
     let spring = [("user-agent", "aws-sdk-java/2.40.0 spring-cloud-aws/4.1.0")];
     Queue(&client, ".billing").try_call("CreateQueue", &spring, json!({})).unwrap();

@@ -77,6 +77,6 @@ fn a_finding_with_everything_is_described() {
         shared: vec![same],
         query: "service=pay".to_owned(),
     };
-    check_schema("NewPattern", &pattern(&said));
+    check_schema("PatternFinding", &pattern(&said));
     check_schema("Release", &release(&came));
 }
