@@ -42,6 +42,34 @@ fn ask(web: SocketAddr, path: &str, token: &str) -> (u16, Value) {
 }
 
 #[test]
+fn a_session_has_the_rights_of_its_token_in_the_queue() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("tokens.yaml");
+    let tokens = ["operator", "stranger"].map(|name| new_token(name, "query,queue", &["default"]));
+    write_tokens(&file, &tokens.each_ref());
+    let any_port = "{ listen: \"127.0.0.1:0\" }";
+    let services = "[{ name: operator, administer: [\"*\"] }, { name: \"*\" }]";
+    let mut plan = ProcessPlan::in_dir(dir.path());
+    plan.more_yaml = format!(
+        "security: {{ token_file: {file:?} }}\ncache: {{ resp: {any_port}, http: {any_port} }}\n\
+         queue: {{ http: {any_port}, services: {services} }}\n"
+    );
+    let process = start_ready(&plan);
+    let origin = format!("http://{}", process.web);
+    let statuses = tokens.map(|token| {
+        let mut connection = HttpConnection::connect(process.web, DEADLINE).unwrap();
+        let headers = [("origin", origin.as_str()), ("content-type", "application/json")];
+        let body = serde_json::json!({ "token": token.secret }).to_string();
+        let signed_in = connection.request("POST", "/api/v1/session", &headers, body.as_bytes()).unwrap();
+        let cookie = signed_in.header("set-cookie").unwrap().split(';').next().unwrap();
+        let headers = [&headers[..], &[("cookie", cookie)]].concat();
+        connection.request("POST", "/api/v1/queues/local/topics/orders/messages", &headers, b"{}").unwrap().status
+    });
+    assert_eq!(statuses, [201, 403]);
+    assert_eq!(process.terminate(DEADLINE).unwrap().code(), Some(0));
+}
+
+#[test]
 fn bridges_elsewhere_are_asked_by_name_and_one_that_is_away_is_reported() {
     let [here, there] = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
     let other = whole(there.path(), "");
