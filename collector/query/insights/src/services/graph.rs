@@ -130,7 +130,11 @@ pub fn service_graph(
         let earlier = count(Selection { snapshot, filter: &Filter::All, range }, CountScope::Calls, guard)?;
         graph = Graph::new(&traffic.counts, &names, ServicesByAddress::default().with(&earlier.counts, &names));
     }
-    let Graph { nodes, edges, queued: mut calls, .. } = graph;
+    let Graph { mut nodes, edges, queued: mut calls, topics, .. } = graph;
+    // The queue-bridge's spans are shown as their topics. A node for Outrigger would only repeat the failures of the consumers.
+    if !topics.is_empty() && !edges.keys().any(|(from, to)| &**from == OWN_SERVICE || &**to == OWN_SERVICE) {
+        nodes.remove(&(NodeKind::Service, OWN_SERVICE.into()));
+    }
     let is_service = |name: &str| nodes.contains_key(&(NodeKind::Service, name.into()));
     for (pair, tally) in &edges {
         let (from, to) = pair;

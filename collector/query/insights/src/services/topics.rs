@@ -69,6 +69,11 @@ impl<'a> Topics<'a> {
         topics
     }
 
+    /// Whether the bridge has reported no delivery.
+    pub(super) fn is_empty(&self) -> bool {
+        self.publishers.is_empty()
+    }
+
     fn party(&self, span: &SpanClass) -> Party {
         (self.names.label(&span.service), span.peer.clone())
     }

@@ -137,6 +137,12 @@ fn a_message_of_the_queue_bridge_leads_from_its_publisher_through_its_topic_to_i
     let wanted = ["order > outrigger/orders 2/0", "outrigger/orders > bill 2/0", "order : bill 2"];
     check(&[posted(1, "order", "orders", "bill"), posted(2, "order", "orders", "bill")].concat(), calls, &wanted);
 
+    let nodes = |snapshot: &Snapshot| {
+        let graph = service_graph(snapshot, &everything(), &unlimited_guard()).unwrap();
+        graph.nodes.iter().map(|node| node.name.to_string()).collect()
+    };
+    check(&posted(1, "order", "orders", "bill"), nodes, &["bill", "order", "outrigger/orders"]);
+
     let through_sqs = |trace| {
         let sent = in_queue(send("order", trace), "aws_sqs", "orders.fifo");
         let taken = in_queue(take("bill", (trace, 5, 1)), "aws.sqs", "orders.billing.fifo");
